@@ -4,7 +4,12 @@
  */
 import { join } from 'node:path';
 import { open, startNode } from '../../src/index.js';
-import { holdProcess, nodeClock, nodeHostMeter, nodeTimers } from '../../src/runtime/io/index.js';
+import {
+  keepProcessAlive,
+  nodeClock,
+  nodeHostMeter,
+  nodeTimers,
+} from '../../src/runtime/io/index.js';
 import { HistoryFile, historyName } from '../../src/runtime/slo/history-file.js';
 import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/runtime/slo/index.js';
 import { shardAt, Tally } from '../../src/runtime/slo/tally.js';
@@ -53,10 +58,10 @@ async function writeHistory(folder: string): Promise<void> {
 }
 
 async function measurePage(name: string, page: () => Promise<string>): Promise<string> {
-  const [times, holds]: [number[], number[]] = [[], []];
+  const [times, stalls]: [number[], number[]] = [[], []];
   for (let round = 0; round < 31; round++) {
     const beganMs = clock.monotonicMs();
-    let [isDone, holdMs] = [false, 0];
+    let [isDone, stallMs] = [false, 0];
     const answered = nextTick().then(page);
     void answered.finally(() => {
       isDone = true;
@@ -64,13 +69,13 @@ async function measurePage(name: string, page: () => Promise<string>): Promise<s
     while (!isDone) {
       const tickMs = clock.monotonicMs();
       await nextTick();
-      holdMs = Math.max(holdMs, clock.monotonicMs() - tickMs);
+      stallMs = Math.max(stallMs, clock.monotonicMs() - tickMs);
     }
     times.push(clock.monotonicMs() - beganMs);
-    holds.push(holdMs);
+    stalls.push(stallMs);
   }
   const of = (all: number[]) => `${all[0]?.toFixed(1)} first, ${median(all).toFixed(1)} median`;
-  return `${name}: ms to answer ${of(times)}; longest tick ${of(holds)}`;
+  return `${name}: ms to answer ${of(times)}; longest tick ${of(stalls)}`;
 }
 
 async function measurePages(directory: string, notes: string[]): Promise<void> {
@@ -87,7 +92,7 @@ async function measurePages(directory: string, notes: string[]): Promise<void> {
 }
 
 export async function measureObjectives(folder: string): Promise<string[]> {
-  const [release, notes] = [holdProcess(), [] as string[]];
+  const [release, notes] = [keepProcessAlive(), [] as string[]];
   await measureCalls(join(folder, 'store'), notes)
     .then(() => measurePages(join(folder, 'node'), notes))
     .finally(release);

@@ -6,7 +6,7 @@
 import { BackgroundScheduler } from '../../src/runtime/background/index.js';
 import { MiB, ThemisError } from '../../src/runtime/base/index.js';
 import { limits } from '../../src/runtime/config/index.js';
-import { holdProcess, nodeClock, nodeTimers } from '../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock, nodeTimers } from '../../src/runtime/io/index.js';
 import { ResidentThread } from '../../src/runtime/pool/resident-thread.js';
 import {
   createPreparationPool,
@@ -34,7 +34,7 @@ async function openThemisLog(folder: string, sync: LogSync): Promise<LogUnderTes
   const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
   const url = entryUrl('../wal/themis-log-thread.js');
   const thread = new ResidentThread({ name: 'log', url });
-  const runtime = { clock: nodeClock(), timers: nodeTimers(), hold: holdProcess };
+  const runtime = { clock: nodeClock(), timers: nodeTimers(), keepAlive: keepProcessAlive };
   const preparation = createPreparationPool(new BackgroundScheduler(runtime));
   const driver = new LogThreadDriver(thread, control, preparation.prepare, control);
   const argument: ThemisLogArgument = { folder, sync, memory, control };

@@ -6,7 +6,7 @@ import { EventLoopMonitor } from '../../bench/harness/index.js';
 
 const heldMs = 40;
 
-function hold(): void {
+function block(): void {
   const until = performance.now() + heldMs;
   while (performance.now() < until);
 }
@@ -15,7 +15,7 @@ test('a pause in the middle and one at the end are both seen', async () => {
   for (const after of [5, 0]) {
     const monitor = new EventLoopMonitor();
     await monitor.start();
-    hold();
+    block();
     if (after > 0) await new Promise((resolve) => setTimeout(resolve, after));
     const result = await monitor.stop();
     // The sampler's timer may have been due up to two of its periods before.

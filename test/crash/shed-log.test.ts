@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, KiB, MiB, ThemisError } from '../../src/runtime/base/index.js';
-import { holdProcess, SystemError } from '../../src/runtime/io/index.js';
+import { keepProcessAlive, SystemError } from '../../src/runtime/io/index.js';
 import { toStoredKey } from '../../src/storage/state/records/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../api/database/cluster-world.js';
 import { transferLeader } from '../cluster/member/embedded/transfer-leader.js';
@@ -13,7 +13,7 @@ import { codeOfFailure } from '../fixtures/failures.js';
 import { stateRepairs } from '../fixtures/state-repairs.js';
 import { copyOf, type Machine, newMachine, openOn, powerCut, statePath } from './memory-machine.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 const keys = Array.from({ length: 400 }, (_, i) => bytes(`k${1000 + i}`));
 const kept = 10;

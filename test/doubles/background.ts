@@ -3,5 +3,5 @@ import { BackgroundScheduler } from '../../src/runtime/background/index.js';
 import type { Timing } from '../../src/runtime/io/index.js';
 
 export function backgroundOn({ clock, timers }: Timing): BackgroundScheduler {
-  return new BackgroundScheduler({ clock, timers, hold: () => () => undefined }, 'inline');
+  return new BackgroundScheduler({ clock, timers, keepAlive: () => () => undefined }, 'inline');
 }

@@ -47,7 +47,7 @@ export class WindowsFileSystem implements FileSystem {
   }
 
   /** Another program opens a file. */
-  hold(path: string, ms: number, isSharing: boolean): void {
+  keepOpen(path: string, ms: number, isSharing: boolean): void {
     this.#holders.add({ path, isSharing, untilMs: this.#nowMs + ms });
   }
 
@@ -150,6 +150,6 @@ export class WindowsFileSystem implements FileSystem {
     if (this.#scanner?.chance(scannedShare) !== true || this.#inner.stat(path) === null) return;
     // A scanner can deny sharing only while nobody else has the file open.
     const isSharing = this.#isOpen(path) || this.#scanner.chance(0.5);
-    this.hold(path, 1 + this.#scanner.below(scanMsMax), isSharing);
+    this.keepOpen(path, 1 + this.#scanner.below(scanMsMax), isSharing);
   }
 }

@@ -4,7 +4,7 @@ import type { PlantedBug } from './run-planted.js';
 const memory = 'test/store/core/backend/backend-memory.test.js';
 const newest = 'test/api/database/newest-ranges.test.js';
 const pending = 'test/storage/state/read/pending-cursor.test.js';
-const held = 'test/api/database/held-state.test.js';
+const held = 'test/api/database/paused-state.test.js';
 const queries = 'test/modules/collection/one-tick.test.js';
 const order = 'test/storage/tables/level-order.test.js';
 

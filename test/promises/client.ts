@@ -188,8 +188,8 @@ export const outages: Topic = {
       const nodes = trial.own(await Nodes.found(1));
       const [old, [a]] = [await clientOf(trial, nodes.addresses), trial.keys];
       await old.put(a, 'in the first cluster');
-      const { db, hold } = await nodes.lateClient({ timeoutMs: 1_000 });
-      const send = hold(a);
+      const { db, delay } = await nodes.lateClient({ timeoutMs: 1_000 });
+      const send = delay(a);
       const error = await trial
         .own(db)
         .getEntry(a)

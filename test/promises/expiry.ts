@@ -300,8 +300,8 @@ export const expiry: Topic = {
   },
 
   'a callback that sees an expiry sees the writes before it': async ({ db, prefix }) => {
-    const [hold, order] = [`{${prefix}}hold`, `{${prefix}}order`];
-    await db.put(hold, 'v', { expiresMs: Date.now() + hourMs });
+    const [reservation, order] = [`{${prefix}}hold`, `{${prefix}}order`];
+    await db.put(reservation, 'v', { expiresMs: Date.now() + hourMs });
     const clock = { offsetMs: 0 };
     const orderInTime = once(async () => {
       await db.put(order, 'v');
@@ -310,7 +310,7 @@ export const expiry: Topic = {
     const read = async (tx: Transaction) => {
       const isOrdered = await tx.has(order);
       await orderInTime();
-      return isOrdered || tx.has(hold);
+      return isOrdered || tx.has(reservation);
     };
     assert.ok(await withClock(clock, () => db.transaction(read)));
   },

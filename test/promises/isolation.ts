@@ -142,7 +142,7 @@ export const isolation: Topic = {
       for (const key of keys.slice(0, 2)) {
         const other = keys.find((one) => late.areApart(key, one));
         if (other === undefined) continue;
-        const release = late.hold(key);
+        const release = late.delay(key);
         const values = read(late.db, trial);
         await roundTrips(late.db, other);
         const written = fill(db, keys, key);
@@ -271,9 +271,9 @@ export const isolation: Topic = {
       await move(left, right);
       const [held, dodge] = [gate(), once(() => move(right, left))];
       let release = (): void => undefined;
-      const hold = once(async () => {
+      const delay = once(async () => {
         await move(left, right);
-        release = late.hold(right);
+        release = late.delay(right);
         held.open();
       });
       const found = late.db.transaction(async (tx) => {
@@ -281,7 +281,7 @@ export const isolation: Topic = {
         const places = [await tx.get(left)];
         await dodge();
         places.push(await tx.get(right));
-        await hold();
+        await delay();
         return places.filter(Boolean).length;
       });
       await Promise.race([held.opened, found]);
@@ -303,19 +303,19 @@ export const isolation: Topic = {
       await db.put(period, 'open');
       const held = gate();
       let release = (): void => undefined;
-      const hold = once(() => {
-        release = late.hold(period);
+      const delay = once(() => {
+        release = late.delay(period);
         held.open();
       });
       const booked = late.db.transaction(async (tx) => {
         await tx.put(entry, `${await tx.get(period)}`);
         await tx.has(entry);
-        await hold();
+        await delay();
       });
       await Promise.race([held.opened, booked]);
       // The commit reaches the written shard, then the one that was read, and then stalls.
       await roundTrips(late.db, other);
-      const releaseEntry = late.hold(entry);
+      const releaseEntry = late.delay(entry);
       release();
       await roundTrips(late.db, period);
       const scanned = db.put(period, 'closed').then(() => db.keys(trial.range).all());

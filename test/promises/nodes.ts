@@ -26,7 +26,7 @@ const commandLine = fileURLToPath(new URL('../../bundle/admin/cli/main.js', impo
 export interface LateClient {
   readonly db: Themis;
   /** Delays all messages to the leader of a key. The result sends them. */
-  hold(key: string): () => void;
+  delay(key: string): () => void;
   /** False if one node leads both keys: then holding one holds the other. */
   areApart(key: string, other: string): boolean;
 }
@@ -140,7 +140,7 @@ export class Nodes {
         ? Promise.all([db.getMany(keys), db.info()])
         : db.transaction((tx) => tx.getMany(keys));
     await used.finally(() => Object.assign(Socket.prototype, { connect: dial }));
-    const hold: LateClient['hold'] = (key) => {
+    const delay: LateClient['delay'] = (key) => {
       const address = this.addresses[this.leaderOf(key)];
       const toLeader = sockets.filter(
         (one) => `${one.remoteAddress}:${one.remotePort}` === address,
@@ -151,6 +151,6 @@ export class Nodes {
         for (const socket of toLeader) socket.uncork();
       };
     };
-    return { db, hold, areApart: (key, other) => this.leaderOf(key) !== this.leaderOf(other) };
+    return { db, delay, areApart: (key, other) => this.leaderOf(key) !== this.leaderOf(other) };
   }
 }

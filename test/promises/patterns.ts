@@ -377,19 +377,19 @@ export const shortLived: Topic = {
     db,
     prefix,
   }) => {
-    const [hold, order] = [`{${prefix}}hold`, `{${prefix}}order`];
-    await db.put(hold, 'v', { ttlMs: hourMs });
-    await db.getMany([hold, order]);
+    const [reservation, order] = [`{${prefix}}hold`, `{${prefix}}order`];
+    await db.put(reservation, 'v', { ttlMs: hourMs });
+    await db.getMany([reservation, order]);
     const clock = { offsetMs: 0 };
     let wasOrderLate = false;
     const look = once(async () => {
       clock.offsetMs = 2 * hourMs;
-      wasOrderLate = !(await db.has(hold)) && !(await db.has(order));
+      wasOrderLate = !(await db.has(reservation)) && !(await db.has(order));
     });
     const read = async (tx: Transaction) => {
       const isOrdered = await tx.has(order);
       await look();
-      return (await tx.has(hold)) && isOrdered;
+      return (await tx.has(reservation)) && isOrdered;
     };
     const [, wasOrderInTime] = await withClock(clock, () => {
       return Promise.all([db.put(order, 'v'), db.transaction(read)]);

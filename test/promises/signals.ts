@@ -53,7 +53,7 @@ export const signals: Topic = {
     const [a] = trial.keys;
     await trial.db.put(a, 'v');
     const late = await trial.late();
-    const release = late.hold(a);
+    const release = late.delay(a);
     const stop = new AbortController();
     const stream = late.db.getStream(a, { signal: stop.signal }).pause();
     const failed = once(stream, 'error');

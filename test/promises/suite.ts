@@ -150,7 +150,7 @@ export async function runTrial(
     another: async () => (site.isExclusive ? site.db : own(await openBy(site.access))),
     late: async () => {
       if (site.nodes === null)
-        return { db: site.db, hold: () => () => undefined, areApart: () => true };
+        return { db: site.db, delay: () => () => undefined, areApart: () => true };
       own(await site.nodes.spreadLeaders(site.db));
       const client = await site.nodes.lateClient();
       own(client.db);

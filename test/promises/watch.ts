@@ -256,7 +256,7 @@ export const watch: Topic = {
     for (const key of keys) {
       await fill(late.db, keys, 'before');
       // One leader gets the question for the start late; another one may commit the batch.
-      const release = late.hold(key);
+      const release = late.delay(key);
       const watch = late.db.watch(range);
       const written = fill(late.db, keys, 'first');
       for (let trips = 0; trips < 10; trips++) await db.del(`other ${key}`);

@@ -148,9 +148,9 @@ test('snapshots are replaced while their tables are open', async () => {
 test('a rename waits for another process that holds the file', async () => {
   const path = join(temporaryFolder(), 'held');
   fs.writeFileSync(path, '');
-  const hold = `fs.openSync(process.argv[1], ${exclusiveFlag}); console.log();
+  const script = `fs.openSync(process.argv[1], ${exclusiveFlag}); console.log();
     fs.readSync(0, Buffer.alloc(1)); setTimeout(process.reallyExit, 100)`;
-  const scanner = spawn(process.execPath, ['-e', hold, path]);
+  const scanner = spawn(process.execPath, ['-e', script, path]);
   await once(scanner.stdout, 'data');
   assert.throws(() => fs.renameSync(path, `${path} no more`), /EBUSY/);
   await new Promise((resolve) => scanner.stdin.write('\n', resolve));

@@ -105,7 +105,7 @@ export class ClientStore extends RoutedStore {
 
   /** Throws THEMIS_UNAVAILABLE when no replica of the metadata shard answers. */
   static async open(deps: ClientStoreDeps): Promise<ClientStore> {
-    const { timers, hold, view, policy } = deps;
+    const { timers, keepAlive, view, policy } = deps;
     const sessionMetrics = new SessionMetrics(deps.arena);
     const access = new ClusterAccess({
       ...deps,
@@ -119,7 +119,7 @@ export class ClientStore extends RoutedStore {
       group: 0,
       services: () => access.services(0),
       timers,
-      hold,
+      keepAlive,
       policy,
       leaderWaitMs: limits.leaderWaitMs,
       leaderMissing: () => view.refresh(),
@@ -153,7 +153,7 @@ export class ClientStore extends RoutedStore {
     deps: ClientStoreDeps,
     { access, sessionMetrics, metadata, source }: ClientParts,
   ) {
-    const { kernel, clock, timers, hold, view, policy, arena, timeoutMs } = deps;
+    const { kernel, clock, timers, keepAlive, view, policy, arena, timeoutMs } = deps;
     const timeout = timeoutMs === undefined ? null : new CallTimeout(timers, timeoutMs);
     const services = (shard: number): RemoteShard[] => access.services(shard);
     const readNear = deps.near && nearReads(deps.near, access);
@@ -169,7 +169,7 @@ export class ClientStore extends RoutedStore {
       clock,
       expiryClock,
       timers,
-      hold,
+      keepAlive,
       policy,
       leaderWaitMs: timeout?.leaderWaitMs ?? limits.leaderWaitMs,
       clusterId: view.newest.clusterId,

@@ -17,7 +17,7 @@ import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtim
 import { type BalancerName, limits } from '../../runtime/config/index.js';
 import { type Runtime, within } from '../../runtime/io/index.js';
 
-export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'hold'> {
+export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'keepAlive'> {
   /** Addresses of nodes, or one source of them (discovery/resolver-of.ts). */
   readonly places: readonly string[];
   readonly balancer: BalancerName;

@@ -4,7 +4,12 @@ import type { KnownCluster, RpcClient } from '../../network/rpc/index.js';
 import { checkCluster } from '../../network/session/index.js';
 import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import type { EventQuery } from '../../runtime/events/index.js';
-import { holdProcess, nodeBackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.js';
+import {
+  keepProcessAlive,
+  nodeBackgroundFiles,
+  nodeClock,
+  nodeTimers,
+} from '../../runtime/io/index.js';
 import type { Health } from '../../store/contract/index.js';
 import { judge } from '../../store/health/index.js';
 import type { ChannelDeps, ClusterAccess } from './cluster-access.js';
@@ -44,7 +49,7 @@ export async function reachCluster(
     ...sessions,
     clock: deps.clock,
     timers: deps.timers,
-    hold: holdProcess,
+    keepAlive: keepProcessAlive,
     cluster: () => reached.cluster,
     given: () => endpoints,
   });

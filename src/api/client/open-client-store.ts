@@ -51,11 +51,11 @@ export async function openClientStore(
   waitMs: number,
   machine: ClientMachine = thisMachine(),
 ): Promise<ClientStore> {
-  const { clock, timers, hold } = machine;
+  const { clock, timers, keepAlive } = machine;
   const silentWaitMs = Math.max(waitMs, limits.clientOpenMs);
   const deadlineMs = silentWaitMs + limits.clientLeadersMs;
   const stop = new AbortController();
-  const release = hold();
+  const release = keepAlive();
   const startMs = clock.monotonicMs();
   let advice = 'Check that a majority of its nodes runs and can be reached, and connect again.';
   let isRefused = false;
@@ -97,13 +97,13 @@ async function openOnce(
   options: ConnectOptions,
   machine: ClientMachine & { readonly signal: AbortSignal },
 ): Promise<ClientStore> {
-  const { clock, timers, random, hold, signal } = machine;
+  const { clock, timers, random, keepAlive, signal } = machine;
   const { certificates = null, zone = null, balancer = 'power-of-two', timeoutMs } = options;
   const channels = await openChannels(certificates, 'client', machine);
   const { client, sessions } = channels;
   const arena = new MetricsArena();
   const policy = new CallPolicy({ clock, timers, random, arena });
-  const peers = new PeerCalls(policy, hold);
+  const peers = new PeerCalls(policy, keepAlive);
   const closing: { close(): void }[] = [channels];
   const close = async (): Promise<void> => {
     for (const one of closing) one.close();

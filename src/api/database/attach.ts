@@ -7,8 +7,8 @@ import { limits } from '../../runtime/config/index.js';
 import {
   callOwner,
   type FramePort,
-  heldPause,
-  holdProcess,
+  keepAlivePause,
+  keepProcessAlive,
   nodeClock,
   nodeTimers,
 } from '../../runtime/io/index.js';
@@ -33,13 +33,13 @@ export type Unattached = 'ended' | 'silent';
  * THEMIS_FORMAT_NEWER when the protocol versions are incompatible.
  */
 export async function attach(folder: string, sublevel?: string): Promise<Themis | Unattached> {
-  const release = holdProcess();
+  const release = keepProcessAlive();
   let caller: Caller | null = null;
   let isAnswered = false;
   try {
     const port = await connectTo(folder);
     if (port === null) return 'silent';
-    caller = new Caller(port, { timers, hold: holdProcess });
+    caller = new Caller(port, { timers, keepAlive: keepProcessAlive });
     const { isCommand, ageMs, storeId } = await greetOwner(caller);
     isAnswered = true;
     const restMs = limits.ownerCommandMs - ageMs;
@@ -64,7 +64,7 @@ async function connectTo(folder: string): Promise<FramePort | null> {
   do {
     const port = await callOwner(folder, lockFileIn(folder));
     if (port !== null) return port;
-    await heldPause({ timers, hold: holdProcess }, retryMs);
+    await keepAlivePause({ timers, keepAlive: keepProcessAlive }, retryMs);
   } while (clock.monotonicMs() < deadline);
   return null;
 }

@@ -1,7 +1,12 @@
 /** The option `restore: 'if-missing'`: a folder without a store gets one from its archive. */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { isUrl, type ValidatedOptions } from '../../runtime/config/index.js';
-import { holdProcess, makeWithParents, parentOf, systemFailure } from '../../runtime/io/index.js';
+import {
+  keepProcessAlive,
+  makeWithParents,
+  parentOf,
+  systemFailure,
+} from '../../runtime/io/index.js';
 import {
   type Archiver,
   type BackupPorts,
@@ -32,7 +37,7 @@ export async function restoreIfMissing(
     const message = `The folder above the archive ${archive} is missing; mount or create it.`;
     throw new ThemisError('THEMIS_ARCHIVE_UNAVAILABLE', message);
   }
-  const release = holdProcess();
+  const release = keepProcessAlive();
   try {
     const { action, cause } = await archiver.decide(condition, null);
     if (action === 'refuse' && cause !== undefined) throw cause;

@@ -174,7 +174,7 @@ function orderIn(keys: SublevelKeys, order: WriteOrder): WriteOrder {
     drain: () => order.drain(),
     whenSent: () => order.whenSent(),
     // An archive uses these three on the whole store.
-    hold: (covers, holdProcess) => order.hold(covers, holdProcess),
+    pause: (covers, keepProcessAlive) => order.pause(covers, keepProcessAlive),
     throttle: null,
     beforeWrite: null,
   });

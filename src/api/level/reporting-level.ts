@@ -2,7 +2,7 @@
 
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventQuery, type ThemisEvent } from '../../runtime/events/index.js';
-import { heldPause, holdProcess, nodeTimers } from '../../runtime/io/index.js';
+import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.js';
 import {
   type CapacityReport,
   capacityOf,
@@ -152,7 +152,7 @@ async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promise<Healt
         'Large values are still being surveyed: more may lack fragments than is shown.';
       return { ...health, caveats: [...health.caveats, caveat] };
     }
-    await heldPause({ timers: nodeTimers(), hold: holdProcess }, askAgainMs);
+    await keepAlivePause({ timers: nodeTimers(), keepAlive: keepProcessAlive }, askAgainMs);
     health = await store.health();
   }
   return health;

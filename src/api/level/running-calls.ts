@@ -5,7 +5,7 @@
 
 import { closingError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { holdProcess, type Timers } from '../../runtime/io/index.js';
+import { keepProcessAlive, type Timers } from '../../runtime/io/index.js';
 import { throwWithCaller } from './coded-errors.js';
 
 /** Invariant: while a close is waiting, no new transaction begins, and later closes join it. */
@@ -62,7 +62,7 @@ export class RunningCalls {
   }
 
   async #ended(drain: (() => unknown) | undefined): Promise<void> {
-    const release = holdProcess();
+    const release = keepProcessAlive();
     const timer = this.#timers.after(limits.closeStalledMs, () => this.#onNone.wake());
     await this.#onNone.wait();
     timer.cancel();

@@ -7,7 +7,7 @@ import {
 } from '../../network/discovery/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 
-export interface AnnounceDeps extends EtcdDeps, Pick<Runtime, 'hold'> {}
+export interface AnnounceDeps extends EtcdDeps, Pick<Runtime, 'keepAlive'> {}
 
 /** Invariant: serving never depends on etcd. Only the stop waits for etcd, with a timeout. */
 export function announcedNode(
@@ -27,7 +27,7 @@ export function announcedNode(
     const zone = givenZone ?? nodes.find((one) => one.node === number)?.zone ?? null;
     announcement = new EtcdAnnouncement(deps, etcd, { address: node.address, zone });
     await node.whenStopped();
-    await announcement.end().finally(deps.hold());
+    await announcement.end().finally(deps.keepAlive());
   };
   const withdrawn = announce();
   return {

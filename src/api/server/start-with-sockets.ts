@@ -17,7 +17,7 @@ import {
   alignedTimers,
   connectionBounds,
   type HttpApi,
-  holdProcess,
+  keepProcessAlive,
   loopWorkMeter,
   nodeClock,
   nodeJsonCalls,
@@ -58,7 +58,7 @@ export async function startWithSockets(
   const power = await powerPolicyOf(options, { files, timers });
   const host = hostPortOf(options.listen ?? '')?.host;
   if (host !== undefined) {
-    await waitForHost(host, { names: systemNames(), clock, timers }).finally(holdProcess());
+    await waitForHost(host, { names: systemNames(), clock, timers }).finally(keepProcessAlive());
   }
   const archiver = await Archiver.of(directory, engine ?? {}, { ...nodeRuntime(), clock, timers });
   const events = new EventLog(clock);
@@ -79,8 +79,8 @@ export async function startWithSockets(
     const own = { archiver, events, power, loop: new LoopLoad(loopWorkMeter()), isObserved: true };
     const node = await startNodeOn({ ...options, directory }, { ...environment, ...own });
     // Keeps the process alive until the stop has ended: the sockets close before that.
-    void node.whenStopped().finally(holdProcess());
-    const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
+    void node.whenStopped().finally(keepProcessAlive());
+    const deps = { calls: nodeJsonCalls(), files, timers, keepAlive: keepProcessAlive };
     const running = etcd === null ? node : announcedNode(node, options.zone, etcd, deps);
     const admin = { ...links.forAdmin, node, events, clock, timers };
     return { running, adminApi: (httpHost) => nodeAdmin(admin, httpHost) };

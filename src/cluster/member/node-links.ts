@@ -81,10 +81,10 @@ export interface NodeLinks {
   close(): Promise<void>;
 }
 
-/** A `hold` that does nothing: a node's listening socket already keeps the process alive. */
-export const heldByServer = (): (() => void) => () => undefined;
+/** A `keepAlive` that does nothing: a node's listening socket already keeps the process alive. */
+export const keptAliveByServer = (): (() => void) => () => undefined;
 
-export interface NodeEnvironment extends Omit<Runtime, 'hold'> {
+export interface NodeEnvironment extends Omit<Runtime, 'keepAlive'> {
   readonly links: NodeLinks;
   readonly machine: NodeMachine;
   readonly events: EventLog;

@@ -12,8 +12,8 @@ import {
 } from '../../protocols/consensus/index.js';
 import {
   assert,
+  breakAt,
   Deferred,
-  holdAt,
   isThemisError,
   probe,
   Waiters,
@@ -92,7 +92,7 @@ export class MembershipReconciler {
   async #change(leader: ReplicaNode, group: number, change: MembershipChange): Promise<void> {
     const { self } = leader;
     let isDone = true;
-    const held = change.type === 'addLearner' ? null : holdAt(`members: before ${change.type}`);
+    const held = change.type === 'addLearner' ? null : breakAt(`members: before ${change.type}`);
     try {
       if (held !== null) {
         // The next change is chosen anew after the hold.

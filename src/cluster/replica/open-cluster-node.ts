@@ -386,7 +386,7 @@ function createHost(
       return { ...read, leftBytes: (argument.log.limit - read.position) * filled };
     },
     // The log reports its failure to its own listener, and a closed one needs no hold.
-    hold: (bytes) => void outcomeOf(() => log.holdHistory(group, bytes)),
+    retain: (bytes) => void outcomeOf(() => log.retainHistory(group, bytes)),
   };
   return new ReplicaHost(
     {

@@ -11,7 +11,7 @@ import { type SlotMap, slotOf } from '../../protocols/metadata/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, harmless, isThemisError, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { heldPause, RunDeadline, type Runtime, within } from '../../runtime/io/index.js';
+import { keepAlivePause, RunDeadline, type Runtime, within } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { WriteOperation } from '../../store/writes/index.js';
 import type { LeftWrite, SessionWriter } from './session-writer.js';
@@ -24,7 +24,7 @@ export interface SlotSource {
   refresh(): Promise<void>;
 }
 
-export interface FollowedSlotsDeps extends Pick<Runtime, 'timers' | 'hold'> {
+export interface FollowedSlotsDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly source: SlotSource;
   /** See ShardLeaderDeps. */
   readonly policy?: CallPolicy | undefined;
@@ -161,7 +161,7 @@ export class FollowedSlots {
         const { slots } = source;
         if (slots.version > former.version) return slots;
         if (deadline.isPassed) throw stillMoving();
-        await heldPause(this.#deps, policy?.leaderPauseMs(retry, false) ?? pollMs);
+        await keepAlivePause(this.#deps, policy?.leaderPauseMs(retry, false) ?? pollMs);
       }
     } finally {
       deadline.cancel();

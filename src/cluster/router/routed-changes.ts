@@ -22,7 +22,7 @@ import { WatchStarts, type WatchStartsDeps } from './watch-starts.js';
 
 export interface RoutedChangesDeps extends RoutedShards, Omit<WatchStartsDeps, 'newestAt'> {
   readonly clusterId: string;
-  readonly hold: Runtime['hold'];
+  readonly keepAlive: Runtime['keepAlive'];
   readonly cuts: Pick<RoutedCuts, 'of'>;
   /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
@@ -34,7 +34,7 @@ const locksWaitMs = 500;
 export class RoutedChanges implements WatchedLogs {
   readonly storeId: string;
   readonly timers: Timers;
-  readonly hold: () => () => void;
+  readonly keepAlive: () => () => void;
   readonly starts: WatchStarts;
   readonly #deps: RoutedChangesDeps;
 
@@ -42,7 +42,7 @@ export class RoutedChanges implements WatchedLogs {
     this.#deps = deps;
     this.storeId = deps.clusterId;
     this.timers = deps.timers;
-    this.hold = deps.hold;
+    this.keepAlive = deps.keepAlive;
     this.starts = new WatchStarts({ ...deps, newestAt: (shard) => this.#newestAt(shard) });
   }
 

@@ -16,14 +16,14 @@ import type { WriteOperation } from '../../store/writes/index.js';
 import type { RouterForm } from './cut-taker.js';
 import { type RemoteAttemptsDeps, remoteAttempts } from './remote-attempts.js';
 
-interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'timers' | 'hold'> {
+interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly form: RouterForm;
   readonly conflicted?: () => void;
 }
 
 export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
-  const { form, timers, hold, conflicted, keyShards, routeTo, shardOf } = deps;
-  const runner = { timers, hold, conflicted };
+  const { form, timers, keepAlive, conflicted, keyShards, routeTo, shardOf } = deps;
+  const runner = { timers, keepAlive, conflicted };
   if (form !== 'embedded') {
     return new TransactionRunner({ ...runner, attempts: remoteAttempts(deps) });
   }

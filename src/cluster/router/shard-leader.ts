@@ -23,8 +23,8 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
-  EventLoopHold,
-  heldPause,
+  EventLoopRef,
+  keepAlivePause,
   pause,
   RunDeadline,
   type Runtime,
@@ -32,7 +32,7 @@ import {
 import { foreignCause, type ShardService } from '../../store/contract/index.js';
 import { type AwaitedAnswer, AwaitedAnswers } from './awaited-answers.js';
 
-export interface ShardLeaderDeps extends Pick<Runtime, 'timers' | 'hold'> {
+export interface ShardLeaderDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly group: number;
   /** The group at each node that can be called. */
   readonly services: () => readonly ShardService[];
@@ -71,7 +71,7 @@ const outagePauseMs = 128;
  */
 export class ShardLeader {
   readonly #deps: ShardLeaderDeps;
-  readonly #hold: EventLoopHold;
+  readonly #ref: EventLoopRef;
   readonly #waiters = new Set<LeaderWaiter>();
   readonly #load: LeaderLoad | null;
   readonly #onFound = new Set<(service: ShardService) => void>();
@@ -87,9 +87,9 @@ export class ShardLeader {
   #isClosed = false;
 
   constructor(deps: ShardLeaderDeps) {
-    const { timers, hold } = deps;
+    const { timers, keepAlive } = deps;
     this.#deps = deps;
-    this.#hold = new EventLoopHold({ timers, hold, isAsked: () => this.#calls > 0 });
+    this.#ref = new EventLoopRef({ timers, keepAlive, isAsked: () => this.#calls > 0 });
     this.#load = deps.policy === undefined ? null : this.#loadUnder(deps.policy);
   }
 
@@ -143,7 +143,7 @@ export class ShardLeader {
   /** Keeps the process alive until the matching call of `answered`. */
   asked(): void {
     this.#calls++;
-    this.#hold.keep();
+    this.#ref.keep();
     this.#deps.policy?.countCall();
   }
 
@@ -258,7 +258,7 @@ export class ShardLeader {
 
   /** Waits before the leader is asked again: `pauseMs`, or with a policy at least half of it. */
   pause(pauseMs: number): Promise<void> {
-    return heldPause(this.#deps, this.#deps.policy?.jittered(pauseMs) ?? pauseMs);
+    return keepAlivePause(this.#deps, this.#deps.policy?.jittered(pauseMs) ?? pauseMs);
   }
 
   /** Waits before the next retry of a call that has failed `failures` times, last with `error`. */
@@ -266,7 +266,7 @@ export class ShardLeader {
     const { policy } = this.#deps;
     if (policy === undefined || failures < 2) return;
     const hasNodeFailed = isThemisError(error) && nodeFailures.has(error.code);
-    await heldPause(this.#deps, policy.leaderPauseMs(failures - 2, hasNodeFailed));
+    await keepAlivePause(this.#deps, policy.leaderPauseMs(failures - 2, hasNodeFailed));
   }
 
   countRetries(methods: 'read' | 'write'): void {
@@ -275,7 +275,7 @@ export class ShardLeader {
 
   close(): void {
     this.#isClosed = true;
-    this.#hold.release();
+    this.#ref.release();
     this.#load?.silence.stop();
     this.#load?.awaited.close();
     this.#rejectAll(closingError());

@@ -1,7 +1,7 @@
 /** Warns at the opening if stored records do not have the shape that the program expects. */
 import { abortable, type SignalOptions } from '../../api/level/index.js';
 import { harmless, warnOnce } from '../../runtime/base/index.js';
-import { holdProcess, nodeTimers, unlessRefused, within } from '../../runtime/io/index.js';
+import { keepProcessAlive, nodeTimers, unlessRefused, within } from '../../runtime/io/index.js';
 import type { ByteDatabase } from './definition.js';
 import {
   asBuffers,
@@ -29,7 +29,9 @@ export async function warnOfMisfits(
   const sampled = checkSample(db, layout, schema).catch(
     harmless('a read of these records gets the error'),
   );
-  await abortable(signal, () => within(nodeTimers(), sampleMs, sampled)).finally(holdProcess());
+  await abortable(signal, () => within(nodeTimers(), sampleMs, sampled)).finally(
+    keepProcessAlive(),
+  );
 }
 
 /** Null if a stored record has the program's computed fields, and fits its schema. */

@@ -1,7 +1,7 @@
 /** Checks records with a Standard Schema. */
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { holdProcess, nodeTimers, within } from '../../runtime/io/index.js';
+import { keepProcessAlive, nodeTimers, within } from '../../runtime/io/index.js';
 import { copyOfData, hasFields } from '../common/index.js';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './types.js';
 
@@ -43,7 +43,7 @@ export function inSchemaTime<T>(checked: Promise<T>): Promise<T> {
     throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
   };
   const bounded = within(timers, limits.transactionTimeoutMs, checked, late);
-  const release = holdProcess();
+  const release = keepProcessAlive();
   // This also handles a rejection that comes after the call has failed for another reason.
   bounded.then(release, release);
   return bounded;

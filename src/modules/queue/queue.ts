@@ -2,7 +2,7 @@
 import type { SublevelOf, Themis, Transactional } from '../../api/database/index.js';
 import { checkSignal, shown } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
-import { type Clock, globalTiming, holdProcess } from '../../runtime/io/index.js';
+import { type Clock, globalTiming, keepProcessAlive } from '../../runtime/io/index.js';
 import { familiesText } from '../../store/core/index.js';
 import {
   type AnyDatabase,
@@ -121,7 +121,7 @@ export function openQueue<Data = unknown>(
       const setting = { ...globalTiming(), store, policy, meter, quarantine };
       const dispatcher = known?.takesWorkers ? known : new Dispatcher(setting);
       dispatchers.set(key, dispatcher);
-      const release = holdProcess();
+      const release = keepProcessAlive();
       try {
         await dispatcher.work({ handle, concurrency, signal, shutdownMs });
       } finally {

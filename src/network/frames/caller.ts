@@ -11,7 +11,7 @@ import { assert, ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
-  EventLoopHold,
+  EventLoopRef,
   type FramePort,
   RunDeadline,
   type Runtime,
@@ -32,7 +32,7 @@ export interface PeerRelease {
   readonly level: number;
 }
 
-export interface CallerDeps extends ConnectionDeps, Pick<Runtime, 'hold'> {
+export interface CallerDeps extends ConnectionDeps, Pick<Runtime, 'keepAlive'> {
   /** Reads the release from the greeting of the other end. */
   readonly releaseIn?: (greeting: BodyReader | null) => PeerRelease;
   /** Translates the error that ends the connection. */
@@ -71,7 +71,7 @@ const nothing: Decode<void> = () => undefined;
 export class Caller {
   readonly #connection: Connection;
   /** Keeps the process alive until all calls are answered. */
-  readonly #hold: EventLoopHold;
+  readonly #ref: EventLoopRef;
   readonly #timers: Timers;
   readonly #open = new OpenCalls<OpenCall>();
   #next = 0;
@@ -84,8 +84,8 @@ export class Caller {
   onEnd: (error: ThemisError) => void = () => undefined;
 
   constructor(port: FramePort, deps: CallerDeps) {
-    const { timers, hold } = deps;
-    this.#hold = new EventLoopHold({ timers, hold, isAsked: () => this.openCalls > 0 });
+    const { timers, keepAlive } = deps;
+    this.#ref = new EventLoopRef({ timers, keepAlive, isAsked: () => this.openCalls > 0 });
     this.#timers = timers;
     const listener = {
       greeted: (greeting: BodyReader | null) => {
@@ -236,7 +236,7 @@ export class Caller {
 
   #begin(method: number, usesPin = false): BodyWriter {
     if (this.#ended !== null && !(usesPin && this.#isRetired)) throw this.#ended;
-    this.#hold.keep();
+    this.#ref.keep();
     do this.#next = (this.#next + 1) >>> 0;
     while (this.#open.get(this.#next) !== undefined);
     const body = this.#connection.out.begin(kinds.call, this.#next);

@@ -16,7 +16,7 @@ import { Breakers } from './breakers.js';
 import { type CallMetrics, defineCallMetrics } from './call-metrics.js';
 import { LoadLimit, QueueTrend } from './load-limit.js';
 
-export interface CallPolicyDeps extends Omit<Runtime, 'hold'> {
+export interface CallPolicyDeps extends Omit<Runtime, 'keepAlive'> {
   readonly arena: MetricsArena;
 }
 

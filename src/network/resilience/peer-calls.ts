@@ -52,19 +52,19 @@ export class PeerCalls {
   readonly #policy: CallPolicy;
   readonly #readLatency = new LatencyWindow(hedgeShare, limits.firstHedgeMs);
   readonly #silent = new SilentPeers();
-  readonly #hold: () => () => void;
+  readonly #keepAlive: () => () => void;
   #running = 0;
   #release: () => void = () => undefined;
 
-  /** `hold` keeps the process alive until the function that it returns is called. */
-  constructor(policy: CallPolicy, hold: () => () => void) {
+  /** `keepAlive` keeps the process alive until the function that it returns is called. */
+  constructor(policy: CallPolicy, keepAlive: () => () => void) {
     this.#policy = policy;
-    this.#hold = hold;
+    this.#keepAlive = keepAlive;
   }
 
   /** Rejects with the last failure; with THEMIS_UNAVAILABLE when no peer may be asked. */
   async run<T>(call: PeerCall<T>): Promise<T> {
-    if (this.#running === 0) this.#release = this.#hold();
+    if (this.#running === 0) this.#release = this.#keepAlive();
     this.#running++;
     try {
       return await this.#runAll(call);

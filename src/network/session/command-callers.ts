@@ -5,7 +5,7 @@
  */
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { holdProcess, nodeTimers, pause, within } from '../../runtime/io/index.js';
+import { keepProcessAlive, nodeTimers, pause, within } from '../../runtime/io/index.js';
 
 const timers = nodeTimers();
 const callers = new Set<object>();
@@ -41,7 +41,7 @@ export function removeCaller(connection: object): void {
 export async function outlastCallers(): Promise<void> {
   isEnding = isCommand;
   if (callers.size === 0) return;
-  const release = holdProcess();
+  const release = keepProcessAlive();
   await within(timers, limits.ownerCommandMs, onNoCaller.wait());
   release();
 }

@@ -141,7 +141,7 @@ export class NodeTable {
 
   /** `node` is null for a gateway, which has no route but its own. */
   #newSession(node: number | null, lane: SessionLane, own: NamedRoute): DialledSession {
-    const { clock, timers, hold, slackMs, mesh, lost } = this.#deps;
+    const { clock, timers, keepAlive, slackMs, mesh, lost } = this.#deps;
     const isLinked = () => node !== null && mesh?.isLinked(node) === true && !dialer.avoided;
     const dialer: NodeDialer = new NodeDialer({
       clock,
@@ -154,7 +154,7 @@ export class NodeTable {
     const remote = new RemoteNode({
       number: node ?? 0,
       timers,
-      hold,
+      keepAlive,
       connect: () => (lane === 'direct' ? dialer.connectDirect() : dialer.connect()),
       isDetour: () => dialer.checkDetour() || (dialer.isRelayed && isLinked()),
       isRelayed: () => dialer.isRelayed,

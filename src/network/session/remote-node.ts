@@ -12,7 +12,7 @@ import { type Answered, callOf } from './calls/binding.js';
 import { methods } from './calls/table.js';
 import { releaseIn } from './node-identity.js';
 
-export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
+export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly number: number;
   readonly connect: () => FramePort;
   /**
@@ -77,8 +77,8 @@ export class RemoteNode {
     this.#wasIdle = false;
     if (this.#isDetour && this.#isIdle) this.#closeCurrent();
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
-    const { connect, timers, hold } = this.#deps;
-    const caller = new Caller(connect(), { timers, hold, releaseIn });
+    const { connect, timers, keepAlive } = this.#deps;
+    const caller = new Caller(connect(), { timers, keepAlive, releaseIn });
     this.#caller = caller;
     caller.onEnd = (error) => {
       if (this.#caller !== caller) return;

@@ -10,7 +10,13 @@ import {
 import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
-import { holdProcess, nodeClock, nodeTimers, runTimers, within } from '../../runtime/io/index.js';
+import {
+  keepProcessAlive,
+  nodeClock,
+  nodeTimers,
+  runTimers,
+  within,
+} from '../../runtime/io/index.js';
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ByteRange, RepairJob } from '../../storage/blob/index.js';
 import {
@@ -343,7 +349,12 @@ export class RemoteStore implements PublicStore {
       return (await this.#snapshot(snapshot).taken).at.version;
     };
     const reads = { feed: () => this.changes(range), versionAt, records: this };
-    const logs = logsOfOne({ storeId, timers: nodeTimers(), hold: holdProcess, ...reads });
+    const logs = logsOfOne({
+      storeId,
+      timers: nodeTimers(),
+      keepAlive: keepProcessAlive,
+      ...reads,
+    });
     return new Watches(logs, () => this.#isOpen);
   }
 

@@ -52,7 +52,7 @@ import { joinHandlers, type ServedReplica, servedReplica, shardHandlers } from '
 import { clusterValueHandlers, fragmentHandlers } from './served-values.js';
 import { CallCheck, noGuard, type SessionGuard } from './session-guard.js';
 
-export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
+export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   /** The clock by which values expire. Default: that of this machine. */
   readonly clock?: Clock;
   /** Null before the node has joined a cluster. */

@@ -182,12 +182,12 @@ const settled = { kind: 'settled' } as const;
 
 export function servedReplica(
   service: ShardService,
-  { timers, hold }: Pick<Runtime, 'timers' | 'hold'>,
+  { timers, keepAlive }: Pick<Runtime, 'timers' | 'keepAlive'>,
 ): ServedReplica {
   const attempts = localAttempts(onlyShard(service));
   return {
     service,
-    transactions: new TransactionRunner({ timers, hold, attempts }),
+    transactions: new TransactionRunner({ timers, keepAlive, attempts }),
     get: async (key, at) => (await service.getMany([key], at))[0],
     getMany: (...read) => service.getMany(...read),
     iterate: (range, at) => service.iterate(range, at.kind === 'newest' ? settled : at),

@@ -16,7 +16,7 @@ export class AdaptiveTimeout {
   readonly #maxMs: number;
   readonly #expiredMaxMs: number;
   /** The timeout does not fall before this time. */
-  #heldUntilMs = Number.NEGATIVE_INFINITY;
+  #retainedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** Without `maxMs` the timeout is a constant. */
   constructor(minMs: number, maxMs = minMs, expiredMaxMs = maxMs) {
@@ -35,13 +35,13 @@ export class AdaptiveTimeout {
     if (delayMs > maxMs) return;
     const wantedMs = Math.min(delayMs * limits.timeoutMargin, delayMs + this.#expiredMaxMs);
     if (wantedMs > Math.max(this.#minMs, this.ms / 2)) {
-      const holdMs = hasExpired ? limits.timeoutBackoffHoldMs : limits.timeoutHoldMs;
-      this.#heldUntilMs = Math.max(this.#heldUntilMs, nowMs + holdMs);
+      const retainMs = hasExpired ? limits.timeoutBackoffRetainMs : limits.timeoutRetainMs;
+      this.#retainedUntilMs = Math.max(this.#retainedUntilMs, nowMs + retainMs);
       const boundMs = Math.min(maxMs, this.ms * limits.timeoutGrowthMax);
       this.ms = Math.max(this.ms, Math.min(wantedMs, boundMs));
-    } else if (this.ms > this.#minMs && nowMs >= this.#heldUntilMs) {
+    } else if (this.ms > this.#minMs && nowMs >= this.#retainedUntilMs) {
       this.ms = Math.max(this.#minMs, this.ms / 2);
-      this.#heldUntilMs = nowMs + limits.timeoutHoldMs;
+      this.#retainedUntilMs = nowMs + limits.timeoutRetainMs;
     }
   }
 }

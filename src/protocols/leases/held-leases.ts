@@ -7,7 +7,7 @@ import { acquire } from './acquire.js';
 import { HeldLease, type HeldLeaseDeps, type Lease } from './held-lease.js';
 import type { AcquireRequest } from './lease-request.js';
 
-export interface HeldLeasesDeps extends Omit<HeldLeaseDeps, 'ended'>, Pick<Runtime, 'hold'> {}
+export interface HeldLeasesDeps extends Omit<HeldLeaseDeps, 'ended'>, Pick<Runtime, 'keepAlive'> {}
 
 /** Invariant: every wait, withdrawal and release is in `#unfinished` until it settles. */
 export class HeldLeases {
@@ -29,7 +29,7 @@ export class HeldLeases {
   }
 
   async #take(request: AcquireRequest, wait: AbortController): Promise<Lease> {
-    const release = this.#deps.hold();
+    const release = this.#deps.keepAlive();
     this.#waiting.add(wait);
     try {
       const grant = await acquire({ ...this.#deps, givingBack: this.#track }, request, wait.signal);
@@ -48,12 +48,12 @@ export class HeldLeases {
 
   /** Leases that cannot be released in time expire. */
   async close(): Promise<void> {
-    const { timers, hold } = this.#deps;
+    const { timers, keepAlive } = this.#deps;
     const message = 'The database was closed during the wait for a lease.';
     for (const wait of this.#waiting) wait.abort(new ThemisError('THEMIS_CLOSED', message));
     for (const lease of [...this.#held.values()]) this.#track(lease.release());
     if (this.#unfinished.size === 0) return;
-    const release = hold();
+    const release = keepAlive();
     await within(timers, limits.leaseReleaseMs, this.#finished());
     release();
   }

@@ -27,7 +27,9 @@ import {
 } from './saga-record.js';
 import { errorOf, openSagas, type SagaStatus, statusOf } from './saga-status.js';
 
-export interface SagasDeps<Tx> extends Omit<CoordinatorDeps<Tx>, 'closing'>, Pick<Runtime, 'hold'> {
+export interface SagasDeps<Tx>
+  extends Omit<CoordinatorDeps<Tx>, 'closing'>,
+    Pick<Runtime, 'keepAlive'> {
   /** Names this process among those that use the database. */
   readonly runner: string;
   /** No other process runs sagas of this database. */
@@ -106,7 +108,7 @@ export class Sagas<Tx> {
       const message = `${limits.sagasAtOnce} sagas run here already; start this one later.`;
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    const release = this.#deps.hold();
+    const release = this.#deps.keepAlive();
     try {
       const json = jsonOf('The input', input);
       const record = await repeat(this.#closing, () => this.#begin(name, json, steps, id));
@@ -163,9 +165,9 @@ export class Sagas<Tx> {
       const release = database.update((records) => this.#release(records, id, running.get(id)));
       await release.catch(harmless('the saga is taken over as after a crash'));
     });
-    const endHold = this.#deps.hold();
+    const endKeepAlive = this.#deps.keepAlive();
     await within(this.#deps.timers, limits.sagaReleaseMs, Promise.all(released));
-    endHold();
+    endKeepAlive();
   }
 
   async #release(records: SagaRecords, id: string, running?: RunningSaga<Tx>): Promise<void> {
@@ -203,7 +205,7 @@ export class Sagas<Tx> {
   #start(record: SagaRecord, steps: readonly CheckedStep<Tx>[]): void {
     const { id } = record;
     const coordinator = new Coordinator({ ...this.#deps, closing: this.#closing }, steps, record);
-    const release = this.#deps.hold();
+    const release = this.#deps.keepAlive();
     const ended = coordinator.run().finally(() => {
       this.#running.delete(id);
       release();

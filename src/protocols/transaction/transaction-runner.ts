@@ -27,7 +27,7 @@ export interface TransactionRunnerDeps {
   readonly attempts: Attempts;
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
+  readonly keepAlive: () => () => void;
   /** Absent in clusters, where more groups of results would cost more consensus rounds. */
   readonly groups?: ResultGroups;
   /** Only in a plain store. */
@@ -132,7 +132,7 @@ export class TransactionRunner implements Transactions {
 
   /** Resolves when the transaction has a permit; null if it has one at once. */
   #enter(): Promise<void> | null {
-    if (this.#unfinished++ === 0) this.#releaseProcess = this.#deps.hold();
+    if (this.#unfinished++ === 0) this.#releaseProcess = this.#deps.keepAlive();
     return this.#permits.acquire();
   }
 

@@ -156,7 +156,7 @@ export class BackgroundScheduler {
     const threadDelaysMs = accounts.map((account) => setThrottles(account, isLimited));
     this.#wakeAfter(Math.min(stepDelayMs, ...threadDelaysMs), nowMs);
     // A caller may await any urgent work, as `repair()` awaits the repairs that are under way.
-    this.#holdProcess(this.#waiting.some(({ pass }) => pass.priority === 'urgent'));
+    this.#keepProcessAlive(this.#waiting.some(({ pass }) => pass.priority === 'urgent'));
   }
 
   #chargeThreads(account: JobAccount): void {
@@ -225,8 +225,8 @@ export class BackgroundScheduler {
     this.#timer = { handle, atMs: nowMs + boundedMs };
   }
 
-  #holdProcess(isHeld: boolean): void {
-    if (isHeld) this.#releaseProcess ??= this.#runtime.hold();
+  #keepProcessAlive(isHeld: boolean): void {
+    if (isHeld) this.#releaseProcess ??= this.#runtime.keepAlive();
     else {
       this.#releaseProcess?.();
       this.#releaseProcess = null;

@@ -22,7 +22,7 @@ export const archiveInheritedMs = 600_000;
 /** Lag from which `health` reports the archive. */
 export const archiveLagMsMax = 15_000;
 /** With `restore: 'if-missing'`: the lag from which writes wait, and fail if the archive does. */
-export const archiveHoldMs = 10_000;
+export const archivePauseMs = 10_000;
 export const archiveRefuseMs = 60_000;
 /** How long `open` waits for the archive, and how long if the store is empty. */
 export const archiveOpenMs = 2_000;

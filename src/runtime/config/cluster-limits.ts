@@ -113,8 +113,8 @@ export const expiredTimeoutMsMax = 900;
 export const timeoutMargin = 3;
 export const timeoutGrowthMax = 4;
 /** It halves after this long without such a delay; the longer time follows a needless expiry. */
-export const timeoutHoldMs = 30_000;
-export const timeoutBackoffHoldMs = 5 * 60_000;
+export const timeoutRetainMs = 30_000;
+export const timeoutBackoffRetainMs = 5 * 60_000;
 /** A write of this many bytes, or a batch of this many operations, may stall the event loop. */
 export const longWriteBytes = 128 * KiB;
 export const longWriteOperations = 2_048;
@@ -177,7 +177,7 @@ export const windowBytesMax = 16 * MiB;
 /** Entries that a learner may lack when it becomes a voter. */
 export const caughtUpEntries = 1_024;
 /** While a member catches up, the log's history grows by this multiple of the shard's size. */
-export const heldLogPerStateByte = 2;
+export const retainedLogPerStateByte = 2;
 /** Failed reads of a member's entries from the disk, after which it gets a copy instead. */
 export const storedReadTriesMax = 5;
 /** Interval at which a leader checks its lagging members. */

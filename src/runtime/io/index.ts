@@ -149,7 +149,7 @@ export {
 export { alignedTimers } from './time/aligned-timers.js';
 export {
   type Clock,
-  heldPause,
+  keepAlivePause,
   pause,
   type Runtime,
   type TimerHandle,
@@ -158,7 +158,7 @@ export {
   within,
 } from './time/clock.js';
 export { loopBusyMs, machineMs, nodeClock } from './time/clock-node.js';
-export { EventLoopHold } from './time/event-loop-hold.js';
+export { EventLoopRef } from './time/event-loop-ref.js';
 export { eagerDefer, globalTiming } from './time/global-time.js';
 export type { Random, RandomStream } from './time/random.js';
 export { seededRandom, systemRandom } from './time/random-seeded.js';
@@ -166,4 +166,4 @@ export { atEndOfTick, queueMicrotask, setImmediate } from './time/real-timers.js
 export { isOutage, maySucceed, retryDelayMs, retrying, throughOutages } from './time/retry.js';
 export { RunDeadline, runTimers } from './time/run-deadline.js';
 export { inSlices, type SlicePace, SliceTurns } from './time/slices.js';
-export { holdProcess, nodeRuntime, nodeTimers } from './time/timers-node.js';
+export { keepProcessAlive, nodeRuntime, nodeTimers } from './time/timers-node.js';

@@ -67,11 +67,11 @@ export class Compaction {
     if (!mayFree()) return false;
     // A failed write may have left a part of a fragment after the end of a volume.
     for (const volume of book.condemnGarbage()) {
-      if (volume.hold !== 'none' || volume.end === volume.fileBytes) continue;
+      if (volume.compaction !== 'none' || volume.end === volume.fileBytes) continue;
       if (book.volume(volume.number) !== volume) continue;
-      volume.hold = 'busy';
+      volume.compaction = 'busy';
       const cut = await call.run('cut-volume', { volume: volume.number, end: volume.end });
-      volume.hold = 'none';
+      volume.compaction = 'none';
       if (cut.kind === 'fault') {
         faulted(cut.fault);
         return false;
@@ -92,11 +92,11 @@ export class Compaction {
     // Fragments removed in the same tick need not be copied.
     await Promise.resolve();
     for (let volume = this.#candidate(); volume !== null; volume = this.#candidate()) {
-      volume.hold = 'busy';
+      volume.compaction = 'busy';
       if (!volume.isSealed) await this.#seal(volume);
       if (volume.isSealed && volume.fragments > 0) await this.#empty(volume);
       // Blocked until one of its fragments is removed, or there is room again.
-      volume.hold = 'blocked';
+      volume.compaction = 'blocked';
       if (volume.isSealed && volume.fragments === 0) await this.#free(volume);
     }
     this.#run = null;

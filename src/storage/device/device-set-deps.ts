@@ -13,7 +13,7 @@ export type DeviceUser =
   /** Starts with such a device failed, since its cluster decides which copy and blobs count. */
   | 'node';
 
-export interface DeviceSetDeps extends Owner, Omit<Runtime, 'hold'> {
+export interface DeviceSetDeps extends Owner, Omit<Runtime, 'keepAlive'> {
   readonly user: DeviceUser;
   /** For the small files that are read at an open. */
   readonly fileSystem: FileSystem;

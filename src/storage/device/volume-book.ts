@@ -30,7 +30,7 @@ export interface Volume {
   /**
    * `busy`: being compacted. `blocked`: compaction waits for one of its fragments to be removed.
    */
-  hold: 'none' | 'busy' | 'blocked';
+  compaction: 'none' | 'busy' | 'blocked';
 }
 
 export class VolumeBook {
@@ -78,7 +78,7 @@ export class VolumeBook {
       liveBytes: 0,
       fragments: 0,
       isSealed,
-      hold: 'none',
+      compaction: 'none',
     };
     this.#volumes.set(number, volume);
     this.#nextNumber = Math.max(this.#nextNumber, number + 1);
@@ -122,7 +122,7 @@ export class VolumeBook {
     const volume = this.#volumes.get(number);
     if (volume === undefined) return;
     this.#count(volume, bytes, -1);
-    if (volume.hold === 'blocked') volume.hold = 'none';
+    if (volume.compaction === 'blocked') volume.compaction = 'none';
   }
 
   /** Records that the space after `end` was freed. */
@@ -158,7 +158,7 @@ export class VolumeBook {
   candidate(copies: 'none' | 'some' | 'all'): Volume | null {
     let best: Volume | null = null;
     for (const volume of this.#volumes.values()) {
-      if (volume.hold !== 'none' || !this.#isWorthIt(volume, copies)) continue;
+      if (volume.compaction !== 'none' || !this.#isWorthIt(volume, copies)) continue;
       if (best === null || gain(volume) > gain(best)) best = volume;
     }
     return best;
@@ -167,7 +167,7 @@ export class VolumeBook {
   /** Makes blocked volumes candidates again, once there is room. */
   release(): void {
     for (const volume of this.#volumes.values()) {
-      if (volume.hold === 'blocked') volume.hold = 'none';
+      if (volume.compaction === 'blocked') volume.compaction = 'none';
     }
   }
 

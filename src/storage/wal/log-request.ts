@@ -5,7 +5,7 @@ import type { LogWriter } from './log-writer.js';
 
 const requests = [
   'dropHistory',
-  'holdHistory',
+  'retainHistory',
   'makeRoom',
   'raiseInSuperblock',
   'rest',

@@ -266,8 +266,8 @@ export class LogWriter {
     });
   }
 
-  holdHistory(stream: number, bytes: number): void {
-    this.#store.holdHistory(stream, bytes);
+  retainHistory(stream: number, bytes: number): void {
+    this.#store.retainHistory(stream, bytes);
   }
 
   /** See SegmentStore.dropHistory. */

@@ -276,8 +276,8 @@ export class Log {
   }
 
   /** Sets how many more bytes of truncated records are kept for a stream, space permitting. */
-  holdHistory(stream: number, bytes: number): Promise<void> {
-    return this.#request('holdHistory', stream, bytes);
+  retainHistory(stream: number, bytes: number): Promise<void> {
+    return this.#request('retainHistory', stream, bytes);
   }
 
   /** Deletes the truncated records that are kept for watches, and surplus reserves. */

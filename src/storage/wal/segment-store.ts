@@ -305,7 +305,7 @@ export class SegmentStore {
   }
 
   /** Lets the history grow by `bytes` beyond its usual size; a lack of space still shortens it. */
-  holdHistory(stream: number, bytes: number): void {
+  retainHistory(stream: number, bytes: number): void {
     this.#history.heldBytes.set(stream, bytes);
   }
 

@@ -205,7 +205,7 @@ export function readChunkHeader(bytes: Uint8Array): ChunkHeader | null {
 }
 
 /** True when the chunk (header and entries) continues the chain `before`. */
-export function chunkHolds(kernel: Kernel, chunk: Uint8Array, before: number): boolean {
+export function isChunkIntact(kernel: Kernel, chunk: Uint8Array, before: number): boolean {
   const view = viewOf(chunk);
   return view.getUint32(0, true) === kernel.crc32c(chunk, 4, chunk.length - 4, before);
 }

@@ -17,11 +17,11 @@ import { checkIdentity, type Identity } from './identity.js';
 import { hashEntries, indexEntries, indexStride, kindAt, versionAt } from './snapshot-chunk.js';
 import {
   chunkHeaderBytes,
-  chunkHolds,
   chunksStart,
   type DecodedBlock,
   decodeFooter,
   decodeHeader,
+  isChunkIntact,
   readChunkHeader,
   type SnapshotFooter,
   type SnapshotManifest,
@@ -140,7 +140,7 @@ function* chunksOf(
     for (let sequence = 0; sequence < footer.chunks; sequence++) {
       const bytes = readChunk(file, path, position, end);
       const header = readChunkHeader(bytes);
-      const holds = header?.sequence === sequence && chunkHolds(kernel, bytes, chain);
+      const holds = header?.sequence === sequence && isChunkIntact(kernel, bytes, chain);
       if (!holds) throw snapshotCorrupt(path, `chunk ${sequence} at offset ${position}`);
       const payload = bytes.subarray(chunkHeaderBytes);
       const index = indexEntries(payload, header.entries);

@@ -11,8 +11,8 @@ import {
   type FileSystem,
   folderBytes,
   giveToOwner,
-  heldPause,
-  holdProcess,
+  keepAlivePause,
+  keepProcessAlive,
   removeFolder,
   retrying,
   systemFailure,
@@ -78,7 +78,7 @@ export async function backUp(
   const copy = () => backUpOnce(ports, source, target, options);
   const progress = await retrying(copy, async (error, copies) => {
     if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
-    const paused = heldPause({ timers, hold: holdProcess }, retryMs);
+    const paused = keepAlivePause({ timers, keepAlive: keepProcessAlive }, retryMs);
     await (options.signal
       ? untilAborted(options.signal, paused).catch(harmless('the next copy throws the abort'))
       : paused);

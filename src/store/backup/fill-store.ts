@@ -14,7 +14,7 @@
 import { randomUUID } from 'node:crypto';
 import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { holdProcess, type Timing } from '../../runtime/io/index.js';
+import { keepProcessAlive, type Timing } from '../../runtime/io/index.js';
 import {
   asInternal,
   floorAbove,
@@ -56,7 +56,7 @@ export interface FillDeps extends Timing {
 }
 
 export function fillStore(deps: FillDeps): Promise<RestoreProgress> {
-  const release = holdProcess();
+  const release = keepProcessAlive();
   return new Fill(deps).run().finally(release);
 }
 

@@ -1,5 +1,11 @@
 /** Retries of long copies while a cluster elects leaders, splits shards or is overloaded. */
-import { heldPause, holdProcess, isOutage, retrying, type Timing } from '../../runtime/io/index.js';
+import {
+  isOutage,
+  keepAlivePause,
+  keepProcessAlive,
+  retrying,
+  type Timing,
+} from '../../runtime/io/index.js';
 
 /** How long a copy retries without progress, and its pause between attempts, in milliseconds. */
 const outageMsMax = 60_000;
@@ -20,7 +26,7 @@ export function repeated<T>(deps: OutageDeps, work: () => Promise<T>): Promise<T
     if (!isOutage(error, 'copy')) throw error;
     if (hasAdvanced?.() === true || failedMs === null) failedMs = clock.monotonicMs();
     if (clock.monotonicMs() - failedMs > outageMsMax) throw error;
-    await heldPause({ timers, hold: holdProcess }, retryMs);
+    await keepAlivePause({ timers, keepAlive: keepProcessAlive }, retryMs);
     await check();
   });
 }

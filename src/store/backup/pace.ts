@@ -6,7 +6,7 @@ import {
   RateLimit,
 } from '../../runtime/background/index.js';
 import { ThemisError, untilAborted } from '../../runtime/base/index.js';
-import { holdProcess, type Timing } from '../../runtime/io/index.js';
+import { keepProcessAlive, type Timing } from '../../runtime/io/index.js';
 
 /** Counts the user's entries, not the records of sagas and leases. */
 export interface MirrorProgress {
@@ -56,7 +56,7 @@ export class Pace {
   constructor(
     { clock, timers }: Timing,
     options: BackupOptions,
-    background = new BackgroundScheduler({ clock, timers, hold: holdProcess }),
+    background = new BackgroundScheduler({ clock, timers, keepAlive: keepProcessAlive }),
   ) {
     const { bytesPerSecond, signal } = options;
     if (bytesPerSecond !== undefined && !(bytesPerSecond > 0)) {

@@ -35,7 +35,7 @@ export interface ArchiveProgress {
 export interface RunningArchive {
   status(): ArchiveStatus;
   /** With `restore: 'if-missing'`: writes wait or fail until the archive has caught up. */
-  readonly holdsWrites: boolean;
+  readonly pausesWrites: boolean;
   /** The metrics, sampled now. */
   metrics(): MetricsArena;
   /** Ships the newest writes, for `archiveCloseMs` at most. */
@@ -61,13 +61,13 @@ export class ArchiveBinding {
     return this.running === null ? {} : { archive: this.running.status() };
   }
 
-  get holdsWrites(): boolean {
-    return this.running?.holdsWrites === true;
+  get pausesWrites(): boolean {
+    return this.running?.pausesWrites === true;
   }
 
   get findings(): string[] {
     const problem = this.running?.status().problem ?? null;
-    const held = this.holdsWrites ? ['No write is accepted until the archive has caught up.'] : [];
+    const held = this.pausesWrites ? ['No write is accepted until the archive has caught up.'] : [];
     return problem === null ? held : [problem, ...held];
   }
 }

@@ -1,6 +1,6 @@
 /** The waits of an erasure, for readers that close and for replicas that catch up. */
 import { limits } from '../../runtime/config/index.js';
-import { heldPause, type Runtime } from '../../runtime/io/index.js';
+import { keepAlivePause, type Runtime } from '../../runtime/io/index.js';
 
 /** The longest wait for each subject, in milliseconds. */
 const waitsMs = {
@@ -34,7 +34,7 @@ export class ErasureWaits {
       if (pausedMs >= waitsMs[subject]) this.#failed.add(subject);
       if (this.#failed.has(subject)) return false;
       const pauseMs = Math.min(Math.max(pauseMsMin, pausedMs), pauseMsMax);
-      await heldPause(this.#runtime, pauseMs);
+      await keepAlivePause(this.#runtime, pauseMs);
       pausedMs += pauseMs;
     }
     return true;

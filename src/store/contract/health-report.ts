@@ -30,7 +30,7 @@ export interface ClusterReport {
   /** Only where all nodes are in one process; `notes` has the problems that its open found. */
   readonly embedded?: { readonly notes: readonly string[]; readonly caveats: readonly string[] };
   /** The archive of an embedded store holds back all writes. */
-  readonly areWritesHeld?: boolean;
+  readonly areWritesPaused?: boolean;
 }
 
 export type ReportedNode = NodeRecord & NodeAnswer;

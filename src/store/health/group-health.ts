@@ -85,7 +85,7 @@ function judgeGroup(
   // A replica that is behind catches up only if it stores.
   const storing = voting.filter((one) => one.report.notStoring === undefined && !one.dropsEntries);
   const isStalled = hasStalled(leading, voting);
-  const isBlocked = isStalled || cluster.areWritesHeld === true;
+  const isBlocked = isStalled || cluster.areWritesPaused === true;
   const lags = running.map(({ applied }) => applied);
   return {
     group,

@@ -337,7 +337,7 @@ export class ChangeStream {
   /** Waits for a commit, a failure, the close, or the end of `asking`. */
   async #wait(state: StreamState): Promise<void> {
     const { logs, readerOf } = this.#options;
-    const release = logs.hold();
+    const release = logs.keepAlive();
     const sources = state.kind === 'asking' ? [] : this.#sources;
     const split = state.kind === 'draining' ? state.split : null;
     await new Promise<void>((resolve) => {

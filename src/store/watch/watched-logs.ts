@@ -7,7 +7,7 @@ import type { ChangeFeed } from './change-feed.js';
 import { soleShard, type Versions } from './watch-position.js';
 
 /** A shard's number changes when it is split; calls accept any number that it has had. */
-export interface WatchedLogs extends Pick<Runtime, 'timers' | 'hold'> {
+export interface WatchedLogs extends Pick<Runtime, 'timers' | 'keepAlive'> {
   /** Of the store or cluster, hexadecimal; null where it is unknown. */
   readonly storeId: string | null;
   /** Changes whenever the result of `shardsOf` may have changed. */
@@ -41,7 +41,7 @@ export interface WatchStart {
 
 export type StartVersions = Versions | Promise<Versions>;
 
-export interface OneLog extends Pick<WatchedLogs, 'storeId' | 'timers' | 'hold'> {
+export interface OneLog extends Pick<WatchedLogs, 'storeId' | 'timers' | 'keepAlive'> {
   readonly records: {
     get(key: Uint8Array): Promise<Uint8Array | undefined>;
     put(key: Uint8Array, value: Uint8Array): Promise<void>;

@@ -129,7 +129,7 @@ export class WriteThrottle {
 
   #startTimer(): void {
     // Timers keep no process alive.
-    const release = this.#runtime.hold();
+    const release = this.#runtime.keepAlive();
     const timer = this.#runtime.timers.after(refillMs, () => {
       this.#refill();
       this.#drain();

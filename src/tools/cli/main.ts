@@ -13,8 +13,8 @@ import { fileURLToPath } from 'node:url';
 import { harmless, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { memoryBytes } from '../../runtime/config/index.js';
 import {
-  holdProcess,
   isNullDevice,
+  keepProcessAlive,
   nodeClock,
   nodeFileSystem,
   nodeTimers,
@@ -106,7 +106,7 @@ for (const stream of [process.stdout, process.stderr]) {
 
 async function main(): Promise<void> {
   // Timers and idle stores do not keep the process alive, yet a command may be waiting on them.
-  const release = holdProcess();
+  const release = keepProcessAlive();
   const exitCode = await runProgram({
     words: process.argv.slice(2),
     commands,

@@ -4,12 +4,12 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { spreadKeys } from '../../promises/keys.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 async function start() {
   const { store, connect } = await serveCluster(newDisk(), clusterOptions({ shards: 2 }));

@@ -3,7 +3,12 @@ import { ClientStore, type ClientStoreDeps } from '../../../src/api/client/clien
 import { ClusterTracker } from '../../../src/api/client/cluster-tracker.js';
 import { CallPolicy } from '../../../src/network/resilience/index.js';
 import type { KnownCluster } from '../../../src/network/rpc/index.js';
-import { holdProcess, nodeClock, nodeTimers, systemRandom } from '../../../src/runtime/io/index.js';
+import {
+  keepProcessAlive,
+  nodeClock,
+  nodeTimers,
+  systemRandom,
+} from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 
@@ -17,7 +22,7 @@ export async function clientOver(
     certificates: null,
     view: await ClusterTracker.open({ timers, changed, describe: async () => describe() }),
     ...{ clock, timers, arena },
-    hold: holdProcess,
+    keepAlive: keepProcessAlive,
     kernel: loadKernel().kernel,
     policy: new CallPolicy({ clock, timers, random: systemRandom(), arena }),
     given: () => [],

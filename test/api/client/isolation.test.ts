@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
 import { must } from '../../../src/runtime/base/index.js';
-import { holdProcess, seededRandom } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.js';
 import type { CheckedIsolation } from '../../../src/tools/checker/index.js';
 import type {
   WorkloadDatabase,
@@ -15,7 +15,7 @@ import { mustBeClean } from '../../tools/checker/verdicts.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 /** Reads keys by name, or as the first ones of a range that lies on all shards. */

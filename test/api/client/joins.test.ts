@@ -7,12 +7,12 @@ import { typed } from '../../../src/index.js';
 import { Caller } from '../../../src/network/frames/index.js';
 import { methodOf } from '../../../src/network/session/calls/table.js';
 import { codeOf, KiB, ThemisError } from '../../../src/runtime/base/index.js';
-import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
 import type { ShardService } from '../../../src/store/contract/index.js';
 import { clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 interface Order {
   readonly id: number;

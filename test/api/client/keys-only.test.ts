@@ -4,11 +4,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis } from '../../../src/api/database/index.js';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
-import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
 import { clusterOptions, newDisk } from '../database/cluster-world.js';
 import { type ServedCluster, serveCluster } from './served-cluster.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const value = 'v'.repeat(50 * KiB);

@@ -3,11 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const put = (key: string, value: string) => {

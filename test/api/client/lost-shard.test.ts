@@ -6,12 +6,12 @@ import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import type { Themis } from '../../../src/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { spreadKeys } from '../../promises/keys.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 type Read = (db: Themis, healthy: string, lost: string) => Promise<unknown>;
 

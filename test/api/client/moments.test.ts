@@ -8,14 +8,14 @@ import { routedCommits } from '../../../src/cluster/router/routed-commits.js';
 import type { ShardCommits } from '../../../src/protocols/transaction/index.js';
 import { isThemisError, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { holdProcess, seededRandom } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.js';
 import { pagesOf, type StoreEntry } from '../../../src/storage/state/index.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { Bank, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { type ServedCluster, serveCluster } from './served-cluster.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const newest = { kind: 'newest' } as const;

@@ -10,7 +10,7 @@ import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js'
 import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type Clock,
-  holdProcess,
+  keepProcessAlive,
   nodeClock,
   nodeTimers,
   systemRandom,
@@ -58,7 +58,7 @@ async function onNearNode(
     // In time that stands still no read is late, and sent to another node.
     const own = clock instanceof ManualClock ? memoryTimers(clock) : timers;
     const policy = new CallPolicy({ clock, timers: own, random, arena: new MetricsArena() });
-    const calls = new PeerCalls(policy, holdProcess);
+    const calls = new PeerCalls(policy, keepProcessAlive);
     const client = await clientOver(() => descriptionBy(chosen), {
       openSession: (address) => world.land.openSession(address),
       near: { maxStalenessMs, balancer: 'power-of-two', zone, clock, random, calls },
@@ -110,7 +110,7 @@ test('a replica that is cut off answers until its data may be too old', async ()
 test('without a leader, a read waits for one once', async () => {
   const [clock, random] = [nodeClock(), systemRandom()];
   const policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
-  const calls = new PeerCalls(policy, holdProcess);
+  const calls = new PeerCalls(policy, keepProcessAlive);
   const readNear = nearReads(
     { maxStalenessMs: 1_000, balancer: 'power-of-two', zone: null, clock, random, calls },
     {
@@ -126,7 +126,7 @@ test('without a leader, a read waits for one once', async () => {
     group: 1,
     services,
     timers,
-    hold: holdProcess,
+    keepAlive: keepProcessAlive,
     leaderWaitMs: 1,
   });
   const read = leader.read.bind(leader);
@@ -142,7 +142,7 @@ test('a read does not fail with a request for the leader that began long before 
     group: 1,
     services: () => [],
     timers,
-    hold: holdProcess,
+    keepAlive: keepProcessAlive,
     leaderWaitMs: 1,
   });
   leader.read = () => {

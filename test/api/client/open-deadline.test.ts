@@ -12,11 +12,11 @@ test('connect fails at its deadline though a step of it never ends', async () =>
   const real = thisMachine();
   const files = new Proxy(real.files, { get: () => () => new Promise(() => undefined) });
   let [holds, outcome]: [number, unknown] = [0, 'waits'];
-  const hold = () => {
+  const keepAlive = () => {
     holds++;
     return () => void holds--;
   };
-  const machine = { ...real, clock, timers: memoryTimers(clock), files, hold };
+  const machine = { ...real, clock, timers: memoryTimers(clock), files, keepAlive };
   openClientStore(
     ['127.0.0.1:25001'],
     { certificates: '/certs' },
@@ -41,7 +41,7 @@ test('time in which the process does not run is not part of it', async () => {
   const loop = new BusyLoop();
   const real = thisMachine();
   const files = new Proxy(real.files, { get: () => () => new Promise(() => undefined) });
-  const machine = { ...real, ...loop, files, hold: () => () => undefined };
+  const machine = { ...real, ...loop, files, keepAlive: () => () => undefined };
   const opening = openClientStore(['127.0.0.1:25001'], { certificates: '/certs' }, 0, machine);
   const outcome = opening.catch(codeOf);
   await loop.run(20, 2_500);

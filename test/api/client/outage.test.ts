@@ -23,7 +23,7 @@ const records = numbers.map((node) => ({
   zone: 'a',
   state: 'ACTIVE' as const,
 }));
-const hold = () => () => undefined;
+const keepAlive = () => () => undefined;
 
 function unused(): never {
   throw new Error('nobody asks for this');
@@ -42,7 +42,13 @@ class Outage extends VirtualTime {
     const engine = { takeSnapshot: async (): Promise<void> => void this.snapshots.push(node) };
     const service = { confirm: () => this.after(10).then(() => 1) };
     return new ServedNode({
-      ...{ timers: this.timers, hold, coordinator: unused, report: unused, comparisons: unused },
+      ...{
+        timers: this.timers,
+        keepAlive,
+        coordinator: unused,
+        report: unused,
+        comparisons: unused,
+      },
       erase: unused,
       identity: () => ({ clusterId: 'a', node }),
       serviceOf: () => service as ReturnType<ServedNodeDeps['serviceOf']>,
@@ -72,7 +78,7 @@ class Outage extends VirtualTime {
   client(): ClusterAccess {
     const { clock, timers, openSession } = this;
     const cluster = () => ({ revision: 1, clusterId: 'a', nodes: records, shards: [] });
-    return new ClusterAccess({ clock, timers, hold, openSession, cluster, given: () => [] });
+    return new ClusterAccess({ clock, timers, keepAlive, openSession, cluster, given: () => [] });
   }
 
   /** Of a fourth node, which hears none of the three while they hear each other. */
@@ -82,7 +88,7 @@ class Outage extends VirtualTime {
       isLinked: () => false,
       neighbours: (target: number) => records.filter(({ node }) => node !== target),
     };
-    return new NodeTable({ clock, timers, hold, openSession, mesh, clusterId: () => 'a' });
+    return new NodeTable({ clock, timers, keepAlive, openSession, mesh, clusterId: () => 'a' });
   }
 
   /** One call after the other, so that no timer finds the connection unused. */

@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { observeCluster } from '../../../src/api/client/index.js';
 import { connect, type RunningNode, startNode } from '../../../src/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { authority, client, issueFor, node } from '../../network/security/certificates.js';
@@ -17,7 +17,7 @@ import { Machine } from '../../tools/cli/in-process.js';
 import { freeAddresses } from '../server/free-ports.js';
 import { ClientNetwork } from './client-network.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 const root = temporaryFolder();
 const web = client('web', 'read', 'write', 'admin');
 const [refusedByTwo, refusedByAll] = [issueFor(web), issueFor(web)];

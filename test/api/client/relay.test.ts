@@ -10,7 +10,7 @@ import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type FramePort,
-  holdProcess,
+  keepProcessAlive,
   memoryFramePorts,
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
@@ -18,7 +18,7 @@ import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 test('another node passes the calls on to a leader that a client cannot reach', async () => {
@@ -67,7 +67,7 @@ for (const [whom, distance] of [
     const [near, far] = memoryFramePorts({ defer: setImmediate });
     const relay = (leader - 1 + distance) % 3;
     nodes[relay]?.serve(far, guard);
-    const options = { timers: nodeTimers(), hold: holdProcess, lost: () => undefined };
+    const options = { timers: nodeTimers(), keepAlive: keepProcessAlive, lost: () => undefined };
     const between = new RemoteNode({ ...options, number: relay + 1, connect: () => near });
     const connect = () => new RelayedPort(between.caller(), leader);
     const relayed = new RemoteNode({ ...options, number: leader, connect });
@@ -104,7 +104,7 @@ test('a relay of 0.1.0b is spared the calls that it lacks', async () => {
   });
   // The node behind the relay has the feature level 1.
   const hello = [Buffer.from('040000000154484d5302020002', 'hex')];
-  const options = { timers, hold: holdProcess, lost: () => undefined, number: 1 };
+  const options = { timers, keepAlive: keepProcessAlive, lost: () => undefined, number: 1 };
   const between = new RemoteNode({ ...options, connect: () => near });
   const node = new RemoteNode({ ...options, connect: () => new RelayedPort(between.caller(), 2) });
   const shard = new RemoteShard(node, 1);

@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { connect, startNode } from '../../../src/index.js';
 import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { holdProcess, nodeTimers, pause } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeTimers, pause } from '../../../src/runtime/io/index.js';
 import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
 import { eventually } from '../../deploy/eventually.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
@@ -32,7 +32,7 @@ function folderWith(name: string, { certificate, key }: Issued): string {
 }
 
 test('a renewed client loses no call and no change; another gets the reason', async () => {
-  const release = holdProcess();
+  const release = keepProcessAlive();
   const web = client('web', 'read', 'write');
   const old = issueFor(web);
   const certificates = folderWith('node', issueFor(node(1)));
@@ -82,7 +82,7 @@ test('a renewed client loses no call and no change; another gets the reason', as
 });
 
 test('client and node warn of its certificate until it is renewed, and stay healthy', async () => {
-  const release = holdProcess();
+  const release = keepProcessAlive();
   const web = client('web', 'read', 'write');
   const certificates = folderWith('warning-node', issueFor(node(1)));
   const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };

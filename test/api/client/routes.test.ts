@@ -173,7 +173,7 @@ test('the silence of one route does not hide the refusal on another', async () =
     const nodes = new ClusterAccess({
       clock: time.clock,
       timers: time.timers,
-      hold: () => () => undefined,
+      keepAlive: () => () => undefined,
       cluster: () => ({ revision: 1, clusterId: 'a', nodes: records, shards: [] }),
       given: () => ['forward'],
       identify: () => Promise.reject(new Error('no node answers')),

@@ -16,7 +16,7 @@ import { must } from '../../../src/runtime/base/index.js';
 import type { ValidatedOptions } from '../../../src/runtime/config/index.js';
 import {
   type FramePort,
-  holdProcess,
+  keepProcessAlive,
   memoryFramePorts,
   nodeClock,
   nodeTimers,
@@ -67,14 +67,14 @@ export async function serveCluster(
     return near;
   };
   const { kernel } = loadKernel();
-  const process = { kernel, clock: nodeClock(), timers, hold: holdProcess };
+  const process = { kernel, clock: nodeClock(), timers, keepAlive: keepProcessAlive };
   const directory = must(cluster.leaders[0], 'there is a metadata shard');
   const slots = await readSlots(async (key) => {
     return (await directory.call((service) => service.getMany([key], { kind: 'newest' })))[0];
   });
   /** As a node has it: its own replicas directly, the others over connections. */
   const routerAt = (number: number): RoutedStore => {
-    const shared = { timers, hold: () => () => undefined };
+    const shared = { timers, keepAlive: () => () => undefined };
     const remote = [1, 2, 3]
       .filter((node) => node !== number)
       .map((node) => {
@@ -103,7 +103,7 @@ export async function serveCluster(
     const { coordinator } = routerAt(number);
     return new ServedNode({
       timers,
-      hold: holdProcess,
+      keepAlive: keepProcessAlive,
       identity: () => ({ clusterId: 'a', node: number }),
       serviceOf: (group) => cluster.servicesOf(group).find(({ node }) => node === number),
       engine: () => ({

@@ -5,14 +5,14 @@ import * as assert from 'uvu/assert';
 import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import type { Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
-import { holdProcess, nodeTimers, within } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeTimers, within } from '../../../src/runtime/io/index.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { spreadKeys } from '../../promises/keys.js';
 import { until } from '../../promises/trial.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 const keys = [...spreadKeys('k')].sort();
 const values = keys.map(() => '1');

@@ -6,12 +6,12 @@ import type { RoutedStore } from '../../../src/cluster/router/index.js';
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { isThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { Bank, type BankOptions, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const budget = { timeoutMs: 20_000, attemptsMax: 1_000 };

@@ -11,7 +11,7 @@ import {
 import {
   type Clock,
   type FileSystem,
-  holdProcess,
+  keepProcessAlive,
   MemoryNetwork,
   nodeClock,
   nodeTimers,
@@ -50,7 +50,7 @@ export function openOnDisk(
   ticks = false,
   clockOf: (folder: () => string) => Clock = nodeClock,
 ): Promise<ClusterStore> {
-  const release = holdProcess();
+  const release = keepProcessAlive();
   const timers = nodeTimers();
   const create = (): Backend => {
     let folder = '';

@@ -14,7 +14,7 @@ import { serveStore } from '../../../src/network/session/serve-store.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import {
-  holdProcess,
+  keepProcessAlive,
   memoryFramePorts,
   nodeClock,
   nodeTimers,
@@ -241,7 +241,7 @@ test('a backup takes as long as it takes, also from another process', async () =
   await store.put(bytes('a'), bytes('1'));
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   serveStore(store, far);
-  const caller = new Caller(near, { timers: nodeTimers(), hold: holdProcess });
+  const caller = new Caller(near, { timers: nodeTimers(), keepAlive: keepProcessAlive });
   const remote = new RemoteStore(new DirectLink(caller));
   const snapshot = remote.acquireSnapshot();
   assert.is(await remote.get(bytes('b'), snapshot), undefined);

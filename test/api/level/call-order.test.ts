@@ -13,14 +13,14 @@ import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { holdProcess, memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.js';
 import type { PublicStore } from '../../../src/store/contract/index.js';
 import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
 import { shards, spreadKeys } from '../../promises/keys.js';
 import { serveCluster } from '../client/served-cluster.js';
 import { clusterOptions, newDisk, openOnDisk } from '../database/cluster-world.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 /** A key is its index among four keys, which lie in four shards. */
 type Write = { readonly key: number; readonly size: 'small' | 'large' | 'deleted' };
@@ -210,7 +210,7 @@ const forms: Record<string, () => Promise<Form>> = {
     const { store: owner } = await openOn(newMachine(), onDevices);
     const [near, far] = memoryFramePorts({ defer: setImmediate });
     serveStore(owner, far);
-    const caller = new Caller(near, { timers: nodeTimers(), hold: holdProcess });
+    const caller = new Caller(near, { timers: nodeTimers(), keepAlive: keepProcessAlive });
     return {
       store: new RemoteStore(new DirectLink(caller)),
       largeBytes: 2_000,

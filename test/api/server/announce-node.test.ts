@@ -28,7 +28,7 @@ function announced() {
   });
   const address = must(etcdAddressOf('etcd:127.0.0.1:2379/shop'), 'an address');
   const files = backgroundFilesOver(new MemoryFileSystem());
-  const deps = { calls: { post }, files, timers: time.timers, hold: () => () => undefined };
+  const deps = { calls: { post }, files, timers: time.timers, keepAlive: () => () => undefined };
   return { time, etcd, played, node: announcedNode(played, 'rack-1', address, deps) };
 }
 

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
 import { RemoteNode } from '../../../src/network/session/index.js';
 import { codeOf, isThemisError, must } from '../../../src/runtime/base/index.js';
-import { holdProcess, nodeTimers } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeTimers } from '../../../src/runtime/io/index.js';
 import type { Backend } from '../../../src/store/core/backend/backend.js';
 import { NodeWorld } from '../../cluster/member/node-world.js';
 
@@ -33,7 +33,7 @@ async function findingsOf({ land, peers }: NodeWorld, number: number): Promise<r
   const node = new RemoteNode({
     number,
     timers: nodeTimers(),
-    hold: holdProcess,
+    keepAlive: keepProcessAlive,
     connect,
     lost: () => undefined,
   });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { messageOf } from '../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
 import { NodeWorld } from './node-world.js';
@@ -28,7 +28,7 @@ const cases = [
 
 for (const { nodes, shards, laterWrites } of cases) {
   test(`of ${nodes.length} nodes, after ${laterWrites} later writes`, async () => {
-    const release = holdProcess();
+    const release = keepProcessAlive();
     const world = new NodeWorld(nodes.length);
     const others = nodes.slice(1);
     const stopAll = () => Promise.all(nodes.map((node) => world.stop(node)));

@@ -6,7 +6,7 @@ import type { NodeStart } from '../../../src/protocols/metadata/index.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type FramePort,
-  holdProcess,
+  keepProcessAlive,
   MemoryNetwork,
   type Network,
   setImmediate,
@@ -49,7 +49,7 @@ export class MemoryLand {
         own = await links.listen(address, handlers);
         this.handlers.set(own, handlers);
         // As a listening socket does.
-        release = holdProcess();
+        release = keepProcessAlive();
         return own;
       },
       callsOf: (address) => ({

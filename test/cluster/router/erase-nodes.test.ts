@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { eraseNodes } from '../../../src/cluster/router/index.js';
 import { codeOf, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
-import { holdProcess, nodeTimers } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeTimers } from '../../../src/runtime/io/index.js';
 import {
   type ErasureAnswer,
   type ErasureRequest,
@@ -26,7 +26,7 @@ async function erased(faultyStep: string, fault: Fault) {
       return { start, obstacles: [], busy: { written: [], used: [] }, members, ...own };
     },
   }));
-  const waits = new ErasureWaits({ timers: nodeTimers(), hold: holdProcess });
+  const waits = new ErasureWaits({ timers: nodeTimers(), keepAlive: keepProcessAlive });
   const obstacles = await eraseNodes({ nodes, waits });
   return {
     requests,

@@ -21,7 +21,7 @@ test('a refusal during the switch to an earlier map leads on to the next one', a
   const followed = new FollowedSlots({
     source,
     timers: memoryTimers(new ManualClock()),
-    hold: () => () => undefined,
+    keepAlive: () => () => undefined,
     found: async () => undefined,
     writerOf: () => undefined,
     write: async () => undefined,

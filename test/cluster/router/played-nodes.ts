@@ -34,7 +34,7 @@ export class PlayedNodes {
     group: 1,
     services: () => this.services.filter(({ node }) => this.known.includes(node)),
     timers: this.timers,
-    hold: () => {
+    keepAlive: () => {
       this.held.push('held');
       return () => this.held.push('let go');
     },

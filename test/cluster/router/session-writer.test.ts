@@ -8,7 +8,7 @@ import {
 import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
-import { lookMs } from '../../../src/runtime/io/time/event-loop-hold.js';
+import { lookMs } from '../../../src/runtime/io/time/event-loop-ref.js';
 import { hasCode } from '../../fixtures/failures.js';
 import { leaderWaitMs, PlayedNodes } from './played-nodes.js';
 

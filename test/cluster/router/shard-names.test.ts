@@ -11,7 +11,7 @@ test('an error names the shard without its generation', () => {
     group: shardNumber(5, 3),
     services: () => [],
     timers: memoryTimers(new ManualClock()),
-    hold: () => () => undefined,
+    keepAlive: () => () => undefined,
     leaderWaitMs: 1_000,
   });
   assert.throws(() => leader.callNow(() => null), /^Shard 5 has no leader/);

@@ -20,7 +20,7 @@ function shardsWith(parts: readonly object[]) {
       group: at + 1,
       services: () => services,
       timers: time.timers,
-      hold: () => () => undefined,
+      keepAlive: () => () => undefined,
       leaderWaitMs: limits.leaderWaitMs,
     });
   });

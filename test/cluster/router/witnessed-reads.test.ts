@@ -32,7 +32,7 @@ class Shard {
   constructor(replicas: number) {
     this.voters = Array.from({ length: replicas }, (_, at) => at + 1);
     const services = this.voters.map((node) => this.#service(node));
-    const deps = { timers: this.#timers, hold: () => () => undefined, leaderWaitMs: 1_000 };
+    const deps = { timers: this.#timers, keepAlive: () => () => undefined, leaderWaitMs: 1_000 };
     this.#route = new ShardLeader({ ...deps, group: 1, services: () => services });
     this.#route.suggest(1);
   }

@@ -18,7 +18,7 @@ import { releaseIn } from '../../../src/network/session/node-identity.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { readSlots, type SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
 import { must } from '../../../src/runtime/base/index.js';
-import { type FramePort, holdProcess, noListener } from '../../../src/runtime/io/index.js';
+import { type FramePort, keepProcessAlive, noListener } from '../../../src/runtime/io/index.js';
 import { freeAddresses } from '../../api/server/free-ports.js';
 import { eventually } from '../../deploy/eventually.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
@@ -44,7 +44,7 @@ export class TwoApplications {
   readonly nodes: RunningNode[] = [];
   readonly #root = temporaryFolder();
   readonly #machine = thisMachine();
-  readonly #closing: (() => unknown)[] = [holdProcess()];
+  readonly #closing: (() => unknown)[] = [keepProcessAlive()];
   #slots: SlotMap | null = null;
 
   async start(): Promise<this> {

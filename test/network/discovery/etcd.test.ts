@@ -18,7 +18,7 @@ import {
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import {
-  holdProcess,
+  keepProcessAlive,
   nodeBackgroundFiles,
   nodeJsonCalls,
   nodeTimers,
@@ -36,7 +36,7 @@ const timers = nodeTimers();
 /** Calls to etcd keep no process alive. */
 let release: () => void = () => undefined;
 test.before(() => {
-  release = holdProcess();
+  release = keepProcessAlive();
 });
 test.after(() => release());
 

@@ -49,7 +49,7 @@ function connected(): Line {
       return undefined;
     },
   });
-  const caller = new Caller(near, { timers, hold: () => () => undefined });
+  const caller = new Caller(near, { timers, keepAlive: () => () => undefined });
   const { listener } = near;
   near.listener = {
     ...listener,
@@ -293,7 +293,7 @@ test('a burst of calls lets the event loop turn, and keeps its order', async () 
 test('a close does not give writes up for the time in which the process did not run', async () => {
   const loop = new BusyLoop();
   const [near] = memoryFramePorts(loop.timers);
-  const caller = new Caller(near, { timers: loop.timers, hold: () => () => undefined });
+  const caller = new Caller(near, { timers: loop.timers, keepAlive: () => () => undefined });
   caller.begin(3);
   const write = caller.write().catch(codeOf);
   const written = caller.written().then(() => 'given up');

@@ -30,7 +30,7 @@ class World {
 
   constructor(behaviours: Readonly<Record<string, Behaviour>>, seed = 1) {
     this.behaviours = new Map(Object.entries(behaviours));
-    const hold = () => {
+    const keepAlive = () => {
       this.held++;
       return () => {
         this.held--;
@@ -38,7 +38,7 @@ class World {
     };
     const { clock, timers } = this.time;
     const policy = new CallPolicy({ clock, timers, random: seededRandom(seed), arena: this.arena });
-    this.calls = new PeerCalls(policy, hold);
+    this.calls = new PeerCalls(policy, keepAlive);
   }
 
   /** Peers in the order of their names. */

@@ -31,7 +31,7 @@ test('a node that hangs holds up measurements no longer than a report', async ()
   const clock = new ManualClock();
   const timers = memoryTimers(clock);
   const [near] = memoryFramePorts({ defer: setImmediate });
-  const deps = { timers, hold: () => () => undefined, lost: () => undefined };
+  const deps = { timers, keepAlive: () => () => undefined, lost: () => undefined };
   const node = new RemoteNode({ ...deps, number: 1, connect: () => near });
   let outcome = 'waiting';
   askNodes([node], { sums: [0], slotSeconds: 0 }, { timers }).catch((error: Error) => {

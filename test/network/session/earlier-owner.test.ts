@@ -7,7 +7,7 @@ import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { questions } from '../../../src/network/session/store-questions.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
-import { holdProcess, memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.js';
 import type { PublicStore } from '../../../src/store/contract/index.js';
 
 const timers = nodeTimers();
@@ -15,7 +15,7 @@ const timers = nodeTimers();
 function eraseAt(owner: Partial<PublicStore>): Promise<void> {
   const [near, far] = memoryFramePorts(timers);
   serveStore(owner as PublicStore, far);
-  const caller = new Caller(near, { timers, hold: holdProcess });
+  const caller = new Caller(near, { timers, keepAlive: keepProcessAlive });
   return new RemoteStore(new DirectLink(caller)).erase().finally(() => far.end());
 }
 

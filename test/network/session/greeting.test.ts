@@ -5,7 +5,11 @@ import { Answerer } from '../../../src/network/frames/index.js';
 import { RemoteNode } from '../../../src/network/session/index.js';
 import { nodeGreeting } from '../../../src/network/session/node-identity.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
-import { holdProcess, memoryFramePorts, packageVersion } from '../../../src/runtime/io/index.js';
+import {
+  keepProcessAlive,
+  memoryFramePorts,
+  packageVersion,
+} from '../../../src/runtime/io/index.js';
 import { timers } from './recorded-ends.js';
 
 const identity = Buffer.from('0663306666656503', 'hex');
@@ -24,7 +28,7 @@ for (const [name, greeting, level, version] of [
     const serve = async () => (++served === 1 ? undefined : Buffer.from('7'));
     const deps = { timers, serve, ended: () => undefined };
     new Answerer(far, greeting === undefined ? deps : { ...deps, greeting });
-    const loop = { timers, hold: holdProcess };
+    const loop = { timers, keepAlive: keepProcessAlive };
     const node = new RemoteNode({ ...loop, number: 3, connect: () => near, lost: () => undefined });
     assert.is(node.caller().peer, null);
     await node.takeSnapshot();
@@ -43,7 +47,7 @@ test('the greeting begins with the bytes that feature level 1 reads', () => {
 test('a malformed answer fails its call with the connection', async () => {
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   new Answerer(far, { timers, serve: async () => Buffer.from('{'), ended: () => undefined });
-  const loop = { timers, hold: holdProcess };
+  const loop = { timers, keepAlive: keepProcessAlive };
   const node = new RemoteNode({ ...loop, number: 3, connect: () => near, lost: () => undefined });
   assert.is(await node.report().catch(codeOf), 'THEMIS_MESSAGE_INVALID');
   assert.is(node.state, 'closed');

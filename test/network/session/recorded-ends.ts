@@ -9,7 +9,7 @@ import type { Attempt, OnVersion } from '../../../src/protocols/transaction/inde
 import { bufferOf, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type FramePort,
-  holdProcess,
+  keepProcessAlive,
   memoryFramePorts,
   nodeClock,
   nodeTimers,
@@ -324,7 +324,7 @@ export function stubbedNode(recorder: Recorder): (port: FramePort) => void {
   };
   const node = new ServedNode({
     timers,
-    hold: holdProcess,
+    keepAlive: keepProcessAlive,
     clock: { ...nodeClock(), wallMs: () => 1_700_000_000_000 },
     identity: () => ({ clusterId: 'c0ffee', node: 1 }),
     serviceOf: (group) => (group === 9 ? undefined : service),

@@ -9,7 +9,7 @@ import {
 } from '../../../src/network/session/index.js';
 import {
   type FramePort,
-  holdProcess,
+  keepProcessAlive,
   memoryFramePorts,
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
@@ -19,7 +19,7 @@ import { codeOfFailure } from '../../fixtures/failures.js';
 /** A shard at a node that does not have it. */
 function shardNowhere(): { readonly shard: RemoteShard; readonly close: () => void } {
   const timers = nodeTimers();
-  const shared = { timers, hold: holdProcess };
+  const shared = { timers, keepAlive: keepProcessAlive };
   const unused = (): never => {
     throw new Error('only shards are called');
   };

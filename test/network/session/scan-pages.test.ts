@@ -7,7 +7,7 @@ import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { MiB } from '../../../src/runtime/base/index.js';
 import {
-  holdProcess,
+  keepProcessAlive,
   memoryFramePorts,
   nodeClock,
   nodeTimers,
@@ -38,7 +38,7 @@ test('a caller that stops reading gets pages within the budget, and blocks no ot
     // The connection takes a frame, and never drains.
     if (isStalled) far.send = () => false;
     serveStore(scanned as PublicStore, far);
-    const caller = new Caller(near, { timers, hold: holdProcess });
+    const caller = new Caller(near, { timers, keepAlive: keepProcessAlive });
     const store = new RemoteStore(new DirectLink(caller));
     const pages = Array.from({ length: 50 }, () => store.iterate({}).nextv(1));
     return { far, pages: Promise.allSettled(pages) };

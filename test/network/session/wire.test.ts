@@ -20,7 +20,7 @@ import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { RemoteCursor } from '../../../src/network/session/remote-cursor.js';
 import { sessionTransaction } from '../../../src/network/session/session-transaction.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
-import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
 import {
   asInternal,
   BlobReference,
@@ -36,7 +36,7 @@ import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorde
 type Steps = Readonly<Record<string, () => unknown>>;
 
 const recorder = new Recorder();
-const loop = { timers, hold: holdProcess };
+const loop = { timers, keepAlive: keepProcessAlive };
 const serveNode = stubbedNode(recorder);
 const connect = () => recorder.connect(serveNode);
 const node = new RemoteNode({ ...loop, number: 1, connect, lost: () => undefined });
@@ -474,7 +474,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     },
     'the key of a value': () => node.keyOfValue(b('manifest')),
   };
-  const release = holdProcess();
+  const release = keepProcessAlive();
   try {
     for (const [name, step] of Object.entries(steps)) {
       const result = await (async () => step())().catch((error: unknown) => error);

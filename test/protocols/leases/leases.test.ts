@@ -102,7 +102,7 @@ for (const offsetMs of [-3_600_000, 3_600_000]) {
       statusOf: (name) => world.arbiter.statusOf(name),
     };
     const { clock, timers } = world;
-    const held = new HeldLeases({ arbitration, clock, timers, hold: () => () => null });
+    const held = new HeldLeases({ arbitration, clock, timers, keepAlive: () => () => null });
     const { signal, token } = await held.take(acquisition('first'), new AbortController());
     await world.pass(3 * ttlMs);
     assert.not(signal.aborted);

@@ -81,11 +81,11 @@ export class SagaWorld {
   /** Another user of the same database. */
   runner(database: SagaDatabase<Tx>, isAlone: boolean): Sagas<Tx> {
     const { clock } = this;
-    const hold = () => () => undefined;
+    const keepAlive = () => () => undefined;
     const runner = `runner ${++this.#lives}`;
     const meter = () => this.#meter;
     const timers = memoryTimers(clock);
-    return new Sagas({ database, clock, timers, runner, isAlone, hold, meter });
+    return new Sagas({ database, clock, timers, runner, isAlone, keepAlive, meter });
   }
 }
 

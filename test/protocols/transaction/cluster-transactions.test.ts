@@ -4,11 +4,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const budget = { timeoutMs: 20_000, attemptsMax: 1_000 };

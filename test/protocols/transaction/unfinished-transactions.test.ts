@@ -366,7 +366,7 @@ function connected(shards: Shards, knows = (_method: number) => true) {
     },
     ended: () => undefined,
   });
-  const caller = new Caller(near, { timers, hold: () => () => undefined });
+  const caller = new Caller(near, { timers, keepAlive: () => () => undefined });
   const commitsAt = (shard: number) => remoteCommits(atShard(async (work) => work(caller), shard));
   return { caller, commitsAt };
 }

@@ -24,7 +24,7 @@ class Rig {
   readonly clock = new ManualClock();
   readonly timers = memoryTimers(this.clock);
   holds = 0;
-  readonly hold = () => {
+  readonly keepAlive = () => {
     this.holds++;
     return () => void this.holds--;
   };

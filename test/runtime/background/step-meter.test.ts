@@ -22,7 +22,7 @@ class Rig {
     ...memoryTimers(this.clock),
     after: (ms, callback) => memoryTimers(this.clock).after(ms, () => setImmediate(callback)),
   };
-  readonly hold = () => () => undefined;
+  readonly keepAlive = () => () => undefined;
   readonly scheduler = new BackgroundScheduler(this);
 
   /** In each of `count` ticks a slow call ends, and its caller keeps the event loop for `ms`. */

@@ -7,12 +7,12 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, open, type RunningNode, startNode, type Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { freeAddresses } from '../../api/server/free-ports.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { documented, sumIn } from './scraped.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 const ordinary = documented('reference/METRICS.md', 'In ordinary use').filter(([name]) => {
   // These are 0 for a healthy store.

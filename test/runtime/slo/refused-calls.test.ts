@@ -14,14 +14,14 @@ import {
   must,
   ThemisError,
 } from '../../../src/runtime/base/index.js';
-import { holdProcess, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
 import { CallMeter } from '../../../src/runtime/slo/index.js';
 import { columns, shardAt, shardColumns } from '../../../src/runtime/slo/tally.js';
 import { bytes, clusterOptions, openOnDisk } from '../../api/database/cluster-world.js';
 import { finished, newMachine, openOn } from '../../crash/memory-machine.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const outcome = (call: Promise<unknown>) => call.then(() => 'ok', codeOf);
@@ -128,7 +128,7 @@ test('a node counts each of many puts once, although its session repeats them', 
     const host = must(node?.hosts[1], 'the node has the shard');
     return new ReplicaService(host, at + 1, 0, { calls, timedAt: 'replicas' });
   });
-  const deps = { timers: nodeTimers(), hold: holdProcess, services: () => services };
+  const deps = { timers: nodeTimers(), keepAlive: keepProcessAlive, services: () => services };
   const { writer, leader } = routeOf(1, deps, { moved: () => undefined });
   const put = () => outcome(writer.write([{ type: 'put', key: bytes('k'), value: bytes('v') }]));
   const operations = async () => {

@@ -48,7 +48,7 @@ async function restoreRange({ db, folder }: World): Promise<void> {
   await restored.finally(() => source.close());
 }
 
-async function holdLease({ db }: World): Promise<void> {
+async function useLease({ db }: World): Promise<void> {
   const lease = await db.lease('renewed', { ttlMs: 2_000 });
   const left = async () => must((await db.leases.list())[0]?.remainingMs, 'it is held');
   let before = await left();
@@ -126,7 +126,7 @@ const rows: Readonly<Record<string, Row>> = {
   'repair of a key': [({ db }) => db.repair({ key: 'large' }), '', ''],
   scrub: [({ db }) => db.scrub(), '', ''],
   administration: [administer, '', ''],
-  'lease and its renewals': [holdLease, '', ''],
+  'lease and its renewals': [useLease, '', ''],
   'write under a lease': [writeFenced, 'w', 't'],
   saga: [(world) => runSaga(world, 'quiet', false), '', ''],
   'saga with a transaction': [(world) => runSaga(world, 'writing', true), 't', 't'],

@@ -93,5 +93,5 @@ export class SimBucket {
 }
 
 function depsOf({ clock, timers }: SimLife, objects: ObjectStore) {
-  return { clock, timers, random: seededRandom(1), hold: () => () => undefined, objects };
+  return { clock, timers, random: seededRandom(1), keepAlive: () => () => undefined, objects };
 }

@@ -160,7 +160,7 @@ const interleavings: Record<
 };
 
 /** Runs `between` while the commits wait; then adds to `sources` until `after` has returned. */
-function holdCommits(
+function pauseCommits(
   cluster: DirectedCluster,
   between: () => void,
   after: () => void,
@@ -205,7 +205,7 @@ for (const [name, [between, source]] of Object.entries(interleavings)) {
         assert.deepEqual(seen.sort(), cluster.wait(db.getMany(keys)));
         cluster.wait(must(commits.return, 'it can end').call(commits));
       };
-      const sources = holdCommits(
+      const sources = pauseCommits(
         cluster,
         () => between(cluster),
         () => {

@@ -89,7 +89,7 @@ export class SimClientProcess {
       clock,
       timers,
       random: seededRandom(random.u32()),
-      hold: () => () => undefined,
+      keepAlive: () => () => undefined,
       files: backgroundFilesOver(new MemoryFileSystem()),
       // Asked for names only, and the places are addresses.
       names: systemNames(),

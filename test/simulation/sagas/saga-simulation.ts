@@ -113,7 +113,7 @@ class SagaUser implements StoreUser {
       timers: clock.timers(isAlive),
       runner: `process ${scheduler.nowMs}`,
       isAlone: true,
-      hold: () => () => undefined,
+      keepAlive: () => () => undefined,
       meter: () => silentSagaMeter,
     });
     sagas.register('transfer', transferSaga(this.#service, isAlive));

@@ -45,7 +45,7 @@ test('the same value has the same digests, streamed or not', async () => {
 
 test('a stream takes no more than a few stripes while devices do not answer', async () => {
   const { store, devices } = fixture({ code, devices: 3 });
-  for (let device = 0; device < 3; device++) devices.hold(device);
+  for (let device = 0; device < 3; device++) devices.stall(device);
   const stream = await store.openWriteStream(key);
   const chunk = randomValue(1 * MiB);
   let taken = 0;

@@ -19,7 +19,7 @@ const tickMs = limits.blobGraceMs / 2;
 
 test('a value is acknowledged when all fragments are durable, not before', async () => {
   const { store, devices, missing } = fixture();
-  devices.hold(5);
+  devices.stall(5);
   const write = watched(store.write(key, randomValue(small)));
   await settled();
   assert.is(write.value, null, 'five of six are no reason to hurry');
@@ -32,8 +32,8 @@ test('a value is acknowledged when all fragments are durable, not before', async
 
 test('never with fewer than data + spare, however long it takes', async () => {
   const { store, devices, clock } = fixture();
-  devices.hold(4);
-  devices.hold(5);
+  devices.stall(4);
+  devices.stall(5);
   const write = watched(store.write(key, randomValue(small)));
   await settled();
   for (let tick = 0; tick < 6; tick++) clock.advance(tickMs);
@@ -47,7 +47,7 @@ test('never with fewer than data + spare, however long it takes', async () => {
 
 test('a slow device is waited for during the grace time, then goes to repair', async () => {
   const { store, devices, clock, missing } = fixture();
-  devices.hold(2);
+  devices.stall(2);
   const write = watched(store.write(key, randomValue(small)));
   await settled();
   clock.advance(tickMs);
@@ -71,7 +71,7 @@ test('what a slow device writes after the value failed is forgotten, too', async
   const { store, devices } = fixture();
   devices.refuse(1);
   devices.refuse(4);
-  devices.hold(0);
+  devices.stall(0);
   assert.is(await codeOfFailure(store.write(key, randomValue(small))), 'THEMIS_DEVICES_TOO_FEW');
   devices.release(0);
   await settled();
@@ -80,7 +80,7 @@ test('what a slow device writes after the value failed is forgotten, too', async
 
 test('an abandoned draft leaves nothing, not even what comes late', async () => {
   const { store, devices, clock, missing } = fixture();
-  devices.hold(2);
+  devices.stall(2);
   const write = watched(store.write(key, randomValue(small)));
   await settled();
   for (let tick = 0; tick < 4; tick++) clock.advance(tickMs);
@@ -96,8 +96,8 @@ test('an abandoned draft leaves nothing, not even what comes late', async () => 
 
 test('devices that never answer are reported, and the write ends with a deadline', async () => {
   const { store, devices, clock } = fixture();
-  devices.hold(0);
-  devices.hold(1);
+  devices.stall(0);
+  devices.stall(1);
   const write = codeOfFailure(store.write(key, randomValue(small)));
   await settled();
   for (let at = 0; at < limits.blobWriteMs + limits.blobGraceMs; at += tickMs)
@@ -126,7 +126,7 @@ test('the zeros behind a value are zeros although the memory was used before', a
 test('memory is not used again while a device still reads it', async () => {
   const { store, devices, clock } = fixture();
   const value = randomValue(small);
-  devices.hold(2);
+  devices.stall(2);
   const write = watched(store.write(key, value));
   await settled();
   for (let tick = 0; tick < 4; tick++) clock.advance(tickMs);

@@ -10,7 +10,7 @@ const tickMs = limits.blobGraceMs / 2;
 
 test('a device that lags is left out of later writes until it answers', async () => {
   const { store, devices, clock } = fixture({ devices: 7 });
-  devices.hold(0);
+  devices.stall(0);
   const slow = watched(store.write(key, randomValue(small)));
   await settled();
   for (let tick = 0; tick < 3; tick++) clock.advance(tickMs);
@@ -33,7 +33,7 @@ test('a device that lags is left out of later writes until it answers', async ()
 
 test('a write that begins while all devices are slow waits for them', async () => {
   const { store, devices, clock } = fixture();
-  for (let device = 0; device < 6; device++) devices.hold(device);
+  for (let device = 0; device < 6; device++) devices.stall(device);
   const first = watched(store.write(key, randomValue(small)));
   await settled();
   for (let tick = 0; tick < 4; tick++) clock.advance(tickMs);
@@ -64,7 +64,7 @@ test('too few devices at the start: refused, and nothing is written', async () =
 
 test('writers wait in line for memory, and their values may change meanwhile', async () => {
   const { store, devices } = fixture();
-  for (let device = 0; device < 6; device++) devices.hold(device);
+  for (let device = 0; device < 6; device++) devices.stall(device);
   const value = randomValue(4 * MiB);
   const reused = Uint8Array.from(value);
   // Five of these stripes fill the memory of the store.
@@ -84,7 +84,7 @@ test('writers wait in line for memory, and their values may change meanwhile', a
 
 test('a value that is stable is not copied while it waits', async () => {
   const { store, devices } = fixture();
-  for (let device = 0; device < 6; device++) devices.hold(device);
+  for (let device = 0; device < 6; device++) devices.stall(device);
   const value = randomValue(4 * MiB);
   const writes = Array.from({ length: 6 }, () => watched(store.write(key, value, true)));
   await settled();
@@ -98,7 +98,7 @@ test('a value that is stable is not copied while it waits', async () => {
 
 test('closing while writes are under way fails them, and waits for the devices', async () => {
   const { store, devices } = fixture();
-  devices.hold(0);
+  devices.stall(0);
   const write = codeOfFailure(store.write(key, randomValue(small)));
   await settled();
   const close = watched(store.close().then(() => 'closed'));

@@ -23,8 +23,8 @@ interface Twin {
   readonly handle: FileHandle;
   state: State;
   end: number;
-  /** `hold` keeps appends until they are released; an error refuses them. */
-  behaviour: 'prompt' | 'hold' | ThemisError;
+  /** `stall` keeps appends until they are released; an error refuses them. */
+  behaviour: 'prompt' | 'stall' | ThemisError;
   held: (() => void)[];
 }
 
@@ -72,7 +72,7 @@ export class TwinDevices implements BlobDevices {
     const twin = this.twin(device);
     const answer = (): void =>
       this.#answer(twin, name, memory.bytes.subarray(offset, offset + bytes), done);
-    if (twin.behaviour === 'hold') twin.held.push(answer);
+    if (twin.behaviour === 'stall') twin.held.push(answer);
     else queueMicrotask(answer);
   }
 
@@ -135,8 +135,8 @@ export class TwinDevices implements BlobDevices {
     this.twin(number).behaviour = new ThemisError(code, `device ${number} refuses`);
   }
 
-  hold(number: number): void {
-    this.twin(number).behaviour = 'hold';
+  stall(number: number): void {
+    this.twin(number).behaviour = 'stall';
   }
 
   /** Answers what was held, and goes on promptly. */

@@ -42,7 +42,7 @@ test('the volume that gives back most for what is copied is compacted first', ()
   assert.is(numberOf(bookOf(7, 0), 'none'), 2);
   const book = bookOf(0, 5);
   const first = book.volume(1);
-  if (first !== undefined) first.hold = 'blocked';
+  if (first !== undefined) first.compaction = 'blocked';
   assert.is(numberOf(book), 2);
   book.release();
   assert.is(numberOf(book), 1);
@@ -84,7 +84,7 @@ test('what is cut off is neither live nor dead', () => {
 test('a volume that is held is a candidate again when something in it is forgotten', () => {
   const book = bookOf(2);
   const volume = book.volume(1);
-  if (volume !== undefined) volume.hold = 'blocked';
+  if (volume !== undefined) volume.compaction = 'blocked';
   assert.is(numberOf(book), null);
   book.removed(1, bytes);
   assert.is(numberOf(book), 1);

@@ -10,8 +10,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import {
-  heldPause,
-  holdProcess,
+  keepAlivePause,
+  keepProcessAlive,
   nodeFileSystem,
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
@@ -302,7 +302,7 @@ test('classic-level: long readers keep their view, and no old version in the tab
   for (const one of keys) await write(store, one, 'first');
   const [iterator, snapshot] = [store.iterate({}), store.snapshot()];
   // The timer of the snapshot is older, and so fires first.
-  await heldPause({ timers: nodeTimers(), hold: holdProcess }, 10);
+  await keepAlivePause({ timers: nodeTimers(), keepAlive: keepProcessAlive }, 10);
   for (let round = 0; round < 40; round++) {
     for (const one of keys) await write(store, one, `${round}`.padEnd(10_000));
   }

@@ -4,12 +4,12 @@ import * as assert from 'uvu/assert';
 import { viewOf } from '../../../src/runtime/base/index.js';
 import {
   chunkHeaderBytes,
-  chunkHolds,
   chunkLengthMax,
   decodeFooter,
   decodeHeader,
   encodeFooter,
   encodeHeader,
+  isChunkIntact,
   readChunkHeader,
   sealChunk,
   sealOf,
@@ -66,11 +66,11 @@ test('a chunk holds only where its chain continues, and with all its bits', () =
   const chunk = new Uint8Array(chunkHeaderBytes + 40).fill(3);
   const chain = sealChunk(tableKernel, chunk, { sequence: 5, entries: 1, length: 40 }, 77);
   assert.equal(readChunkHeader(chunk), { chain, sequence: 5, entries: 1, length: 40 });
-  assert.ok(chunkHolds(tableKernel, chunk, 77));
-  assert.not.ok(chunkHolds(tableKernel, chunk, 78));
+  assert.ok(isChunkIntact(tableKernel, chunk, 77));
+  assert.not.ok(isChunkIntact(tableKernel, chunk, 78));
   for (let bit = 0; bit < chunk.length * 8; bit++) {
     chunk[bit >> 3] = (chunk[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-    assert.not.ok(chunkHolds(tableKernel, chunk, 77), `bit ${bit}`);
+    assert.not.ok(isChunkIntact(tableKernel, chunk, 77), `bit ${bit}`);
     chunk[bit >> 3] = (chunk[bit >> 3] ?? 0) ^ (1 << (bit & 7));
   }
 });

@@ -92,7 +92,7 @@ function played(failures: Failures = {}) {
   const timers = memoryTimers(clock);
   const writer = new ValueWriter({ committer, blobs: sink, timers, inlineBytesMax, rejected });
   /** Large values of this key are not durable before the returned function is called. */
-  const hold = (name: string): (() => void) => {
+  const block = (name: string): (() => void) => {
     let release: () => void = () => undefined;
     held.set(
       name,
@@ -106,7 +106,7 @@ function played(failures: Failures = {}) {
   const stall = (writers: number): void => {
     openWriters = writers;
   };
-  return { writer, heard, clock, hold, stall };
+  return { writer, heard, clock, block, stall };
 }
 
 async function turns(): Promise<void> {
@@ -213,8 +213,8 @@ test('writes of one key keep the order of their calls; other keys do not wait', 
 });
 
 test('a write that fails early does not let those behind it overtake those before it', async () => {
-  const { writer, heard, hold } = played({ blob: 'THEMIS_DEVICES_TOO_FEW' });
-  const release = hold('key');
+  const { writer, heard, block } = played({ blob: 'THEMIS_DEVICES_TOO_FEW' });
+  const release = block('key');
   const first = writer.put(key, large);
   const failing = writer
     .write([
@@ -303,8 +303,8 @@ test('a commit replaces a stream, unless it is that of an earlier conditional wr
 });
 
 test('a commit follows earlier writes, but none that waits for a conditional write', async () => {
-  const { writer, heard, hold } = played();
-  const release = hold('key');
+  const { writer, heard, block } = played();
+  const release = block('key');
   const decided = new Deferred();
   const other = Buffer.from('other');
   const calls = [
@@ -325,8 +325,8 @@ test('a commit follows earlier writes, but none that waits for a conditional wri
 });
 
 test('a large value follows a batch that a split returns while the devices work', async () => {
-  const { writer, heard, hold } = played();
-  const release = hold('key');
+  const { writer, heard, block } = played();
+  const release = block('key');
   const written = writer.put(key, large);
   const moved = new Deferred();
   void writer.order.queue({ operations: putOf('moved') }, 'moved', () => moved.promise);
@@ -338,8 +338,8 @@ test('a large value follows a batch that a split returns while the devices work'
 });
 
 test('closing gives up a conditional write, but not the slow write before it', async () => {
-  const { writer, clock, hold } = played();
-  const release = hold('key');
+  const { writer, clock, block } = played();
+  const release = block('key');
   const written = writer.put(key, large);
   void writer.order.writeIf({ operations: putOf('if') }, () => new Promise(() => undefined));
   void writer.put(key, small);
@@ -356,8 +356,8 @@ test('closing gives up a conditional write, but not the slow write before it', a
 });
 
 test('closing waits for what was called, but not for a stream that gives nothing', async () => {
-  const { writer, heard, clock, hold } = played();
-  const release = hold('key');
+  const { writer, heard, clock, block } = played();
+  const release = block('key');
   const written = writer.put(key, large);
   const stalled = writer.putStream(
     Buffer.from('s'),
@@ -380,8 +380,8 @@ test('closing waits for what was called, but not for a stream that gives nothing
 });
 
 test('closing does not wait for a log that answers nothing', async () => {
-  const { writer, clock, hold, stall } = played();
-  hold('key');
+  const { writer, clock, block, stall } = played();
+  block('key');
   void writer.put(key, large);
   const closed = writer.close();
   stall(2);
@@ -399,8 +399,8 @@ test('closing does not wait for a log that answers nothing', async () => {
 });
 
 test('what waits is bounded by its memory; one value alone may exceed it', async () => {
-  const { writer, hold } = played();
-  hold('key');
+  const { writer, block } = played();
+  block('key');
   const half = new Uint8Array(limits.writersWaitingBytesMax / 2);
   void writer.put(key, half);
   assert.throws(() => writer.put(key, half), hasCode('THEMIS_OVERLOADED'));

@@ -59,9 +59,9 @@ test('the hit of a code probe survives a broken disk and a kill', () => {
 
 const heldStep = `
   import * as fs from 'node:fs';
-  import { holdAt } from '${new URL('../../../src/runtime/base/index.js', import.meta.url)}';
-  const held = holdAt('split: closed');
-  console.log(holdAt('split: copied'), await Promise.race([held, 'waits']));
+  import { breakAt } from '${new URL('../../../src/runtime/base/index.js', import.meta.url)}';
+  const held = breakAt('split: closed');
+  console.log(breakAt('split: copied'), await Promise.race([held, 'waits']));
   fs.renameSync('released', 'node-1.faults');
   await held;`;
 

@@ -31,8 +31,8 @@ import {
 } from '../../../protocols/transaction/index.js';
 import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.js';
 import {
+  breakAt,
   harmless,
-  holdAt,
   isThemisError,
   must,
   probe,
@@ -104,7 +104,7 @@ export class SlotMover {
     if (taken === null) return;
     if (taken.move.phase === 'copying') await this.#copy(taken);
     this.progress.beginClearing();
-    await holdAt('split: published');
+    await breakAt('split: published');
     const { from: shard, to } = taken.move;
     await this.#clear(shard);
     // Before the update, so that a failover between the two repeats the event and cannot lose it.
@@ -168,14 +168,14 @@ export class SlotMover {
       isNear = await catchUp();
       await to.written;
     }
-    await holdAt('split: copied');
+    await breakAt('split: copied');
     const generation = generationOf(source) + 1;
     const last = await movesOf(from, (moves) => moves.end(generation, slots));
     await this.#copyRest(from, to, slots, { upTo, last });
     await this.#copyFloor(shardNumber(move.from, generation), to);
     await to.written;
     await movesOf(to.leader, (moves) => moves.end(move.attempt + 1, []));
-    await holdAt('split: closed');
+    await breakAt('split: closed');
     const [kept, moved] = [
       shardNumber(move.from, generation),
       shardNumber(move.to, move.attempt + 1),

@@ -30,7 +30,10 @@ import type { Cluster } from './cluster.js';
 
 export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;
-  readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel' | 'events' | 'background'>;
+  readonly backend: Pick<
+    Backend,
+    'clock' | 'timers' | 'keepAlive' | 'kernel' | 'events' | 'background'
+  >;
   readonly cluster: Cluster;
   /** Hexadecimal. */
   readonly clusterId: string;
@@ -60,7 +63,7 @@ export class ClusterStore extends RoutedStore {
       kernel: backend.kernel.kernel,
       clock: backend.clock,
       timers: backend.timers,
-      hold: () => backend.hold(),
+      keepAlive: () => backend.keepAlive(),
       services: (shard) => cluster.servicesOf(shard),
       source: { slots, refresh: async () => undefined },
       clusterId: deps.clusterId,
@@ -89,7 +92,7 @@ export class ClusterStore extends RoutedStore {
       waits: new ErasureWaits(backend),
       flushArchive: () => this.archive.running?.flush(),
     });
-    requireErased(await erased.finally(backend.hold()));
+    requireErased(await erased.finally(backend.keepAlive()));
   }
 
   compareReplicas(shard: number | null): Promise<ShardComparison[]> {
@@ -161,8 +164,8 @@ export class ClusterStore extends RoutedStore {
       slots,
       shards: cluster.numbers.map((shard) => ({ shard, members, epoch: 0 })),
     });
-    const areWritesHeld = this.archive.holdsWrites;
-    const report = { kind: 'cluster', nodes, shards, areWritesHeld } as const;
+    const areWritesPaused = this.archive.pausesWrites;
+    const report = { kind: 'cluster', nodes, shards, areWritesPaused } as const;
     const health = judge({ ...report, embedded: { notes, caveats } });
     if (health.verdict === 'healthy') rejoins.length = 0;
     if (rejoins.length === 0) return health;

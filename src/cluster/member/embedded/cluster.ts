@@ -19,18 +19,18 @@ import type { LocalNode } from './local-node.js';
 export class Cluster {
   /** The route to each group's leader, by number; 0 is the metadata shard. */
   readonly leaders: readonly ShardLeader[];
-  readonly #backend: Pick<Backend, 'hold'>;
+  readonly #backend: Pick<Backend, 'keepAlive'>;
   /** By node, from node 1; null for one that was not started. */
   readonly #members: (LocalNode | null)[];
 
-  constructor({ nodes, groups }: ClusterShape, backend: Pick<Backend, 'timers' | 'hold'>) {
-    const { timers, hold } = backend;
+  constructor({ nodes, groups }: ClusterShape, backend: Pick<Backend, 'timers' | 'keepAlive'>) {
+    const { timers, keepAlive } = backend;
     this.#backend = backend;
     this.#members = new Array(nodes).fill(null);
     this.leaders = Array.from({ length: groups }, (_, group) => {
       const services = () => this.servicesOf(group);
       const { leaderWaitMs } = limits;
-      return new ShardLeader({ group, services, timers, hold, leaderWaitMs });
+      return new ShardLeader({ group, services, timers, keepAlive, leaderWaitMs });
     });
   }
 
@@ -94,7 +94,7 @@ export class Cluster {
     const [first] = this.#members.flatMap((member) => member?.comparisons ?? []);
     if (first === undefined)
       throw new ThemisError('THEMIS_UNAVAILABLE', 'No node runs; reopen the store.');
-    return first.compare(shard).finally(this.#backend.hold());
+    return first.compare(shard).finally(this.#backend.keepAlive());
   }
 
   /** A node that was not started is left out; the other nodes then name it. */
@@ -153,7 +153,7 @@ export class Cluster {
 
   /** Stops all nodes in one tick, so that none starts an election. */
   async stopNodes(): Promise<void> {
-    const release = this.#backend.hold();
+    const release = this.#backend.keepAlive();
     const stopped = await Promise.allSettled(this.#members.map((member) => member?.stop()));
     release();
     this.#members.fill(null);

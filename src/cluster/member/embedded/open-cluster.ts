@@ -42,7 +42,7 @@ export async function openClusterOn(
   undo.add(() => backends.own.close());
   if (options.onEvent !== undefined) backends.own.events.subscribe(options.onEvent);
   // Nodes wait on timers that do not hold the event loop.
-  const release = backends.own.hold();
+  const release = backends.own.keepAlive();
   try {
     checkOptions(options);
     return await openAll(backends, options, undo);

@@ -17,7 +17,7 @@ import type { FramePort } from '../../../runtime/io/index.js';
 import type { ArchiveProgress } from '../../../store/contract/index.js';
 import { otherNodes, sharesShard } from '../directory/known-nodes.js';
 import type { NodeContext } from '../directory/node-context.js';
-import { heldByServer } from '../node-links.js';
+import { keptAliveByServer } from '../node-links.js';
 
 type PeersContext = Pick<NodeContext, 'environment' | 'record' | 'gossip' | 'engine'>;
 
@@ -38,7 +38,7 @@ export class NodePeers {
     this.#table = new NodeTable({
       clock: environment.clock,
       timers: environment.timers,
-      hold: heldByServer,
+      keepAlive: keptAliveByServer,
       clusterId: () => record.membership.clusterId,
       openSession: (address) => environment.links.openSession(address, record.membership.self),
       mesh: {

@@ -11,7 +11,7 @@ import type { ShardService } from '../../../store/contract/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import { RoutedStore, VersionProofs } from '../../router/index.js';
 import type { NodeContext } from '../directory/node-context.js';
-import { heldByServer } from '../node-links.js';
+import { keptAliveByServer } from '../node-links.js';
 import type { NodePeers } from './node-peers.js';
 
 export interface NodeStoreDeps {
@@ -37,7 +37,7 @@ export class NodeStore extends RoutedStore {
       kernel: engine.kernel,
       clock,
       timers,
-      hold: heldByServer,
+      keepAlive: keptAliveByServer,
       policy: deps.policy,
       clusterId: membership().clusterId,
       pins: engine.pins,

@@ -60,7 +60,7 @@ import type {
   NodeStatus,
   RunningNode,
 } from '../node.js';
-import { heldByServer, type NodeEnvironment, type NodeHandlers } from '../node-links.js';
+import { keptAliveByServer, type NodeEnvironment, type NodeHandlers } from '../node-links.js';
 import { NodeObserver } from '../observe/node-observer.js';
 import { ShardProbe } from '../observe/shard-probe.js';
 import { NodePeers } from '../peers/node-peers.js';
@@ -157,7 +157,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       clock,
       timers,
       events,
-      hold: heldByServer,
+      keepAlive: keptAliveByServer,
       policy: this.#policy,
       shares: environment.links.shares,
       identity: () => {

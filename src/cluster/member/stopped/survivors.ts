@@ -8,7 +8,7 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { assert, must, ThemisError, type Undo } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { holdProcess, nodeTimers } from '../../../runtime/io/index.js';
+import { keepProcessAlive, nodeTimers } from '../../../runtime/io/index.js';
 import type { ShardService } from '../../../store/contract/index.js';
 import { groupName } from '../../../store/health/index.js';
 import {
@@ -63,7 +63,7 @@ export class Survivors {
       },
     });
     // Nodes wait on timers that do not hold the event loop.
-    const release = holdProcess();
+    const release = keepProcessAlive();
     undo.add(async () => release());
     undo.add(() => this.nodes.close());
     undo.add(async () => this.#metadata?.close());
@@ -111,7 +111,7 @@ export class Survivors {
       clusterId: newestOf(folders).clusterId,
       clock: this.#machine.clock,
       timers: this.#timers,
-      hold: holdProcess,
+      keepAlive: keepProcessAlive,
       services: (shard) => this.#servicesOf(shard),
     });
     this.#store = store;
@@ -131,7 +131,7 @@ export class Survivors {
       group: 0,
       services: () => this.#servicesOf(0),
       timers: this.#timers,
-      hold: holdProcess,
+      keepAlive: keepProcessAlive,
       leaderWaitMs: limits.leaderWaitMs,
     });
     return this.#metadata.call(async ({ node }) => {

@@ -22,7 +22,7 @@ type ReadEntries = StoredEntries & { readonly leftBytes: number };
 export interface LogOnDisk {
   read(query: Pick<EntriesQuery, 'after' | 'last' | 'position'>): Promise<ReadEntries>;
   /** Replaces this group's part of the hold. */
-  hold(bytes: number): void;
+  retain(bytes: number): void;
 }
 
 export interface LaggingMembersDeps {
@@ -124,7 +124,7 @@ export class LaggingMembers {
     const heardMs = backend.clock.monotonicMs();
     const member = { next: null, attempts: 0, progress: null, heardMs, finding: null };
     this.#members.set(node, member);
-    logOnDisk.hold(limits.heldLogPerStateByte * this.#deps.stateBytes());
+    logOnDisk.retain(limits.retainedLogPerStateByte * this.#deps.stateBytes());
     this.#checks ??= backend.timers.every(limits.copyCheckMs, () => {
       for (const [one, lagging] of this.#members) {
         if (this.#check(one, lagging)) continue;
@@ -140,7 +140,7 @@ export class LaggingMembers {
     if (this.#checks === null) return;
     this.#checks.cancel();
     this.#checks = null;
-    this.#deps.logOnDisk.hold(0);
+    this.#deps.logOnDisk.retain(0);
   }
 
   get #replica(): PaxosGroup | undefined {

@@ -12,7 +12,7 @@ import {
 import { limits } from '../../../runtime/config/index.js';
 import type { DigestQuery, RangeDigest } from '../../../storage/state/index.js';
 import { type Checkpoint, stateDirectory } from '../../../store/core/index.js';
-import { HeldState } from './held-state.js';
+import { PausedState } from './paused-state.js';
 import type { ReplicaSnapshotsDeps } from './replica-snapshots.js';
 
 type Feed = (blocks: readonly EntryBlock[], index: number) => void;
@@ -109,7 +109,7 @@ export class RangeDigests {
     const { backend, setting, log, state, stateFailed } = this.#deps;
     const pass = must(this.#pass, 'a mark was expected');
     assert(this.#running === null, 'one range is hashed at a time');
-    const held = new HeldState(state, backend.timers);
+    const held = new PausedState(state, backend.timers);
     const read = { ...query, statePath: stateDirectory(setting.directory), begun: held.begun };
     try {
       await state.whenApplied(mark);

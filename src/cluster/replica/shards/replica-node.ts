@@ -52,7 +52,7 @@ import { LeaderLosses } from './leader-losses.js';
 import { type SegmentLimits, watchPinnedSegments } from './pinned-segments.js';
 import { ProposalRounds } from './proposal-rounds.js';
 
-export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'>, SegmentLimits {
+export interface ReplicaNodeOptions extends Omit<Runtime, 'keepAlive'>, SegmentLimits {
   readonly self: MemberName;
   readonly clusterId: Uint8Array;
   /** Higher at every start of this node. */

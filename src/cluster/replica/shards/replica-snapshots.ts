@@ -25,9 +25,9 @@ import {
   type StateClient,
   stateDirectory,
 } from '../../../store/core/index.js';
-import { HeldState } from './held-state.js';
 import type { LaggingMembers } from './lagging-members.js';
 import type { NodeMemory, SnapshotTaker } from './node-memory.js';
+import { PausedState } from './paused-state.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
 
@@ -56,14 +56,14 @@ export interface ReplicaSnapshotsDeps {
 const followerIntervals = 2;
 
 /**
- * Invariants: the state is paused at a mark for at most `holdMsMax`; the journal is truncated only
+ * Invariants: the state is paused at a mark for at most `pauseMsMax`; the journal is truncated only
  * up to a committed entry that is durable in a snapshot or the state.
  */
 export class ReplicaSnapshots implements SnapshotTaker {
   readonly checkpoint: Checkpoint;
   readonly #deps: ReplicaSnapshotsDeps;
   /** Set while the state is paused at a mark, until its snapshot has begun. */
-  #held: HeldState | null = null;
+  #paused: PausedState | null = null;
   /** Index of the newest mark that was proposed here. */
   #markIndex = 0;
   #isMarking = false;
@@ -163,7 +163,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
   /** Aborts a running copy, whose handle keeps the state's folder open. */
   close(): void {
     this.#deps.memory.snapshotTurns.leave(this);
-    this.#held?.release();
+    this.#paused?.release();
     Atomics.store(this.checkpoint.stop, 0, 1);
   }
 
@@ -215,17 +215,17 @@ export class ReplicaSnapshots implements SnapshotTaker {
   #reached(mark: number): void {
     const { log, state, backend } = this.#deps;
     // With a full ring the state cannot stop at the mark; only the other members compare.
-    const canHold = log.committedIndex === mark && state.appliedIndex <= mark;
+    const canPause = log.committedIndex === mark && state.appliedIndex <= mark;
     if (this.#isLinked) return;
     // After an open, old marks are delivered again.
     if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
-    if (canHold) this.#held = new HeldState(state, backend.timers);
+    if (canPause) this.#paused = new PausedState(state, backend.timers);
     this.checkpoint.begin();
   }
 
   async #write(order: Parameters<CheckpointOptions['write']>[0]): Promise<CheckpointResult> {
     const { backend, setting, node, group, memory } = this.#deps;
-    const held = this.#held?.isHeld === true ? this.#held : null;
+    const held = this.#paused?.isPaused === true ? this.#paused : null;
     const wallMs = backend.clock.wallMs();
     const argument = {
       ...setting,

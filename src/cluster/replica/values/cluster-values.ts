@@ -13,7 +13,7 @@
 
 import { assert, groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
-import { type Clock, heldPause } from '../../../runtime/io/index.js';
+import { type Clock, keepAlivePause } from '../../../runtime/io/index.js';
 import {
   type BlobNames,
   BlobPins,
@@ -259,7 +259,7 @@ export class ClusterValues implements ValueService, ServedValues {
         }
         // Search again: nodes may be back, and fragments may have moved. Concurrent chunks share
         // the search.
-        await heldPause(this.#deps.backend, limits.findFragmentsMs / 2);
+        await keepAlivePause(this.#deps.backend, limits.findFragmentsMs / 2);
         if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
       }
     };

@@ -11,7 +11,7 @@ import { codeOf, isThemisError, ThemisError } from '../../../runtime/base/index.
 import { limits } from '../../../runtime/config/index.js';
 import {
   type ByteSocket,
-  holdProcess,
+  keepProcessAlive,
   type TimerHandle,
   type Timers,
 } from '../../../runtime/io/index.js';
@@ -178,7 +178,7 @@ export class Connector implements ConnectionOwner {
     this.#phase = 'changing';
     this.#socket.destroy();
     // grpc-js does not keep the process alive while it connects.
-    this.#release = holdProcess();
+    this.#release = keepProcessAlive();
     const secure = (socket: Socket): Promise<Socket> => this.#secure(socket);
     const isEncrypted = this.#tls !== null;
     const options = { address, target, isEncrypted, secure, timers, owner: this };

@@ -10,7 +10,7 @@
  * record of a transaction never will log a part, and needs no abort record.
  */
 
-import { holdAt } from '../../../runtime/base/index.js';
+import { breakAt } from '../../../runtime/base/index.js';
 import {
   abortAll,
   type CrossShardCommit,
@@ -34,7 +34,7 @@ export async function commitInOneRound(commit: CrossShardCommit<StagingShard>): 
     abortAll(commit);
     throw nothingWritten(error);
   }
-  const beforeDecision = holdAt('commit: prepared');
+  const beforeDecision = breakAt('commit: prepared');
   if (beforeDecision !== null) await beforeDecision;
   const numbers = others.map(({ number }) => number);
   const staged = await Promise.allSettled(
@@ -50,7 +50,7 @@ export async function commitInOneRound(commit: CrossShardCommit<StagingShard>): 
   }
   // The outcome is unknown, because a part may be logged. Orphan recovery resolves it.
   if (failures.length > 0) throw failures[0];
-  const afterDecision = holdAt('commit: decided');
+  const afterDecision = breakAt('commit: decided');
   if (afterDecision !== null) await afterDecision;
   finishAll(shards, name, () => {
     for (const shard of shards) shard.forget(name).catch(leftToRecovery);

@@ -9,7 +9,7 @@
  * No shard prepares before all have locked. So a shard that has lost its lock never prepares, and
  * needs no abort record.
  */
-import { holdAt, ThemisError } from '../../../runtime/base/index.js';
+import { breakAt, ThemisError } from '../../../runtime/base/index.js';
 import {
   allEnded,
   type CommittingShard,
@@ -45,7 +45,7 @@ export async function commitByMajority(commit: CrossShardCommit): Promise<void> 
   };
   try {
     await prepare(commit, voters);
-    const beforeDecision = holdAt('commit: prepared');
+    const beforeDecision = breakAt('commit: prepared');
     if (beforeDecision !== null) await beforeDecision;
     if (commit.outlast !== undefined) await commit.outlast();
   } catch (error) {
@@ -55,7 +55,7 @@ export async function commitByMajority(commit: CrossShardCommit): Promise<void> 
   const preCommit = { kind: 'attempt', number: coordinatorNumber, verdict: 'commit' } as const;
   const answers = await answersOf(voters, preCommit, (some) => isLogged(some, shards.length));
   if (!isLogged(answers, shards.length)) await resolveOutcome(voters);
-  const afterDecision = holdAt('commit: decided');
+  const afterDecision = breakAt('commit: decided');
   if (afterDecision !== null) await afterDecision;
   sendToAll(shards, name, { kind: 'finish', verdict: 'commit' })
     .then(() => sendToAll(shards, name, { kind: 'forget' }))

@@ -11,7 +11,7 @@
  * A failure before step 2 aborts the attempt, and the shards release their locks.
  */
 
-import { holdAt } from '../../../runtime/base/index.js';
+import { breakAt } from '../../../runtime/base/index.js';
 import {
   abortAll,
   allEnded,
@@ -30,7 +30,7 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     if (locked !== null) await locked;
     // A prepare in flight can be aborted only after it has settled.
     await allEnded(others.map((shard) => shard.prepare(name, home.number)));
-    const beforeDecision = holdAt('commit: prepared');
+    const beforeDecision = breakAt('commit: prepared');
     if (beforeDecision !== null) await beforeDecision;
     if (commit.outlast !== undefined) await commit.outlast();
   } catch (error) {
@@ -47,7 +47,7 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     if (isNeverLogged(error)) abortAll(commit);
     throw error;
   }
-  const afterDecision = holdAt('commit: decided');
+  const afterDecision = breakAt('commit: decided');
   if (afterDecision !== null) await afterDecision;
   finishAll([home, ...others], name, () => home.forget(name).catch(leftToRecovery));
 }

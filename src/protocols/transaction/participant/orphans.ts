@@ -2,7 +2,7 @@
  * Resolves abandoned transactions, in batches. A shard with a prepared part asks the home shard for
  * the outcome, and a home shard with a commit record sends the commit to the other shards.
  */
-import { holdAt, must, probe } from '../../../runtime/base/index.js';
+import { breakAt, must, probe } from '../../../runtime/base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
 import { isStagedAtHome, type Part, type PartEnd, type PartOutcome } from './part-state.js';
 import type { TransactionPeer } from './shard-commits.js';
@@ -79,7 +79,7 @@ export class Orphans {
         else known.push(transaction);
       }
     }
-    const held = holdAt('commit: recovery');
+    const held = breakAt('commit: recovery');
     if (held !== null) await held;
     const missing = new Set<string>();
     const questions = Array.from(asked, async ([shard, wanted]) => {
@@ -115,13 +115,13 @@ export class Orphans {
       for (const part of parts) part.isOrphan = true;
       await this.#deps.finishParts(parts.map((part) => ({ part, isCommitted: true })));
       if (operations.length > 0) return;
-      const held = holdAt('commit: recovery');
+      const held = breakAt('commit: recovery');
       if (held !== null) await held;
       probe('home finished an abandoned commit');
       const ends = transactions.map((transaction) => ({ transaction, isCommitted: true }));
       await Promise.all(state.others.map((shard) => reach(shard).finishAll(ends)));
     } else {
-      const held = holdAt('commit: recovery');
+      const held = breakAt('commit: recovery');
       if (held !== null) await held;
       probe('home asked for an outcome');
       const answers = await reach(state.home).areCommitted(transactions);

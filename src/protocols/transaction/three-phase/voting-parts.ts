@@ -8,8 +8,8 @@
 
 import {
   assert,
+  breakAt,
   evictOldest,
-  holdAt,
   inParallel,
   isThemisError,
   must,
@@ -419,7 +419,7 @@ export class VotingParts {
     part.sweepsLeft = sweepsRestored + position.rank;
     const voters = this.#votersOf(transaction, part);
     const number = Math.max(vote.elected, part.elected) + 1;
-    const held = holdAt('commit: recovery');
+    const held = breakAt('commit: recovery');
     if (held !== null) await held;
     const ending = await elect(voters, number);
     const verdict = verdictOf(ending);

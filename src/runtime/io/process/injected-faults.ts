@@ -9,7 +9,12 @@ import { Socket } from 'node:net';
 import { dirname, join, parse } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
-import { type HoldPoint, type HoldRequest, reachedHolds, reachedProbes } from '../../base/index.js';
+import {
+  type Breakpoint,
+  type BreakpointHit,
+  reachedBreakpoints,
+  reachedProbes,
+} from '../../base/index.js';
 import { nodeFileSystem } from '../files/file-system-node.js';
 import { block } from '../files/windows-files.js';
 import { SystemError } from '../system-error.js';
@@ -31,7 +36,7 @@ export interface InjectedFaults {
   /** Connections to each of these ports go to another one, where a proxy listens. */
   readonly detours: Readonly<Record<string, number>>;
   /** Steps wait at these points. */
-  readonly holds: readonly HoldPoint[];
+  readonly holds: readonly Breakpoint[];
 }
 
 const rereadMs = 10;
@@ -48,7 +53,7 @@ export function injectFaults(file: string): void {
     return faults;
   };
   recordProbes(join(dirname(file), 'probes'));
-  holdSteps(parse(file).name, () => current().holds);
+  pauseSteps(parse(file).name, () => current().holds);
   const { now } = Date;
   Date.now = () => now() + current().clockMs;
   injectIntoLog(() => current().disk);
@@ -67,12 +72,12 @@ function recordProbes(path: string): void {
 }
 
 /** Reports each step that waits like the hit of a probe, as `<point> at <host>`. */
-function holdSteps(host: string, holds: () => readonly HoldPoint[]): void {
-  const released = async (point: HoldPoint): Promise<void> => {
+function pauseSteps(host: string, holds: () => readonly Breakpoint[]): void {
+  const released = async (point: Breakpoint): Promise<void> => {
     while (holds().includes(point)) await new Promise((resolve) => setTimeout(resolve, rereadMs));
   };
-  reachedHolds.subscribe((message) => {
-    const request = message as HoldRequest;
+  reachedBreakpoints.subscribe((message) => {
+    const request = message as BreakpointHit;
     if (!holds().includes(request.point)) return;
     reachedProbes.publish(`${request.point} at ${host}`);
     request.released = released(request.point);

@@ -30,7 +30,7 @@ export interface Timing {
 export interface Runtime extends Timing {
   readonly random: Random;
   /** Keeps the process alive, as no timer does, until the returned function is called. */
-  readonly hold: () => () => void;
+  readonly keepAlive: () => () => void;
 }
 
 export function pause(timers: Pick<Timers, 'after'>, ms: number): Promise<void> {
@@ -39,12 +39,15 @@ export function pause(timers: Pick<Timers, 'after'>, ms: number): Promise<void> 
   });
 }
 
-/** A pause within a call that a user awaits: `hold` keeps the process alive, as no timer does. */
-export function heldPause(
-  { timers, hold }: { readonly timers: Pick<Timers, 'after'>; readonly hold: Runtime['hold'] },
+/** A pause within a call that a user awaits: `keepAlive` keeps the process alive, as no timer does. */
+export function keepAlivePause(
+  {
+    timers,
+    keepAlive,
+  }: { readonly timers: Pick<Timers, 'after'>; readonly keepAlive: Runtime['keepAlive'] },
   ms: number,
 ): Promise<void> {
-  const release = hold();
+  const release = keepAlive();
   return pause(timers, ms).then(release);
 }
 

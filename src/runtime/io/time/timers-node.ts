@@ -12,17 +12,22 @@ import {
   setTimeout,
 } from './real-timers.js';
 
-const holdMs = 60_000;
+const keepAliveTimerMs = 60_000;
 
 /** Keeps the process alive, as no timer of nodeTimers does, until the returned function is called. */
-export function holdProcess(): () => void {
-  const timer = setInterval(() => undefined, holdMs);
+export function keepProcessAlive(): () => void {
+  const timer = setInterval(() => undefined, keepAliveTimerMs);
   return () => clearInterval(timer);
 }
 
 /** The clock, timers and random numbers of this machine. */
 export function nodeRuntime(): Runtime {
-  return { clock: nodeClock(), timers: nodeTimers(), random: systemRandom(), hold: holdProcess };
+  return {
+    clock: nodeClock(),
+    timers: nodeTimers(),
+    random: systemRandom(),
+    keepAlive: keepProcessAlive,
+  };
 }
 
 export function nodeTimers(): Timers {

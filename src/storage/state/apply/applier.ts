@@ -307,7 +307,7 @@ export class Applier {
       const offset = offsets[i] as number;
       const keyAt = offset + operationHeaderBytes;
       const keyBytes = operationKeyBytes(memory, offset);
-      if (this.#registry.mayHold(this.#kernel.crc32c(memory, keyAt, keyBytes, 0))) return true;
+      if (this.#registry.mayContain(this.#kernel.crc32c(memory, keyAt, keyBytes, 0))) return true;
     }
     return false;
   }

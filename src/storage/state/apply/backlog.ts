@@ -131,7 +131,7 @@ export class Backlog {
   }
 
   /** True when a record may hold the key. */
-  mayHold(key: Uint8Array): boolean {
+  mayContain(key: Uint8Array): boolean {
     return this.places(key).next().done !== true;
   }
 

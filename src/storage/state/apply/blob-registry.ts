@@ -52,7 +52,7 @@ export class BlobRegistry {
   }
 
   /** False if the key's value is certainly not a blob. The hash is the CRC32C of the key. */
-  mayHold(keyCrc: number): boolean {
+  mayContain(keyCrc: number): boolean {
     return this.#keys.size > 0 && this.#keys.has(keyCrc);
   }
 

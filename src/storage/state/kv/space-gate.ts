@@ -15,7 +15,7 @@ import { limits } from '../../../runtime/config/index.js';
 import {
   type FileSystem,
   hasDescriptors,
-  holdProcess,
+  keepProcessAlive,
   pause,
   type Timing,
 } from '../../../runtime/io/index.js';
@@ -129,7 +129,7 @@ class SpaceGate {
    * failed: its leftover files may be the only reason that the disk is full.
    */
   async opened(batchBytes: number, check: () => Promise<void>): Promise<void> {
-    const release = holdProcess();
+    const release = keepProcessAlive();
     try {
       let checks = 0;
       for (let why = this.#shortage(); why !== null; why = this.#shortage()) {

@@ -110,7 +110,7 @@ export class Archiver implements RunningArchive {
   #safeHead: ArchiveSegment | null = null;
   /** Null unless the disk may be gone at the next start: writes must then wait for the archive. */
   #order: WriteOrder | null = null;
-  #hold: Latch | undefined;
+  #writePause: Latch | undefined;
   /** Why the newest writes cannot be restored. A new base clears it. */
   #break: ChainBreak | null = null;
   /** When this process became the writer, or went on standby. */
@@ -247,8 +247,8 @@ export class Archiver implements RunningArchive {
     return progress.sample(this.#access.objects.answered, cuts.durationMs);
   }
 
-  get holdsWrites(): boolean {
-    return this.#hold !== undefined;
+  get pausesWrites(): boolean {
+    return this.#writePause !== undefined;
   }
 
   /** The background job that runs: see BaseKeeper. */
@@ -304,8 +304,8 @@ export class Archiver implements RunningArchive {
     this.#stop.abort();
     this.backpressure.end();
     this.#writer?.close();
-    this.#hold?.refuseWaiters(this.#unshipped('Nothing was written: the store closes.'));
-    this.#hold?.release();
+    this.#writePause?.refuseWaiters(this.#unshipped('Nothing was written: the store closes.'));
+    this.#writePause?.release();
     await this.#within(unwindMs, Promise.all([this.#running, this.job]));
   }
 
@@ -391,16 +391,18 @@ export class Archiver implements RunningArchive {
   }
 
   /** Bounds the writes that the loss of the disk takes with it. Records of Themis pass. */
-  #holdWrites(): void {
-    if (!this.#isLate(limits.archiveHoldMs)) {
-      this.#hold?.release();
-      this.#hold = undefined;
+  #pauseWrites(): void {
+    if (!this.#isLate(limits.archivePauseMs)) {
+      this.#writePause?.release();
+      this.#writePause = undefined;
       return;
     }
-    this.#hold ??= this.#order?.hold((key) => !isReserved(key), this.#deps.hold);
+    this.#writePause ??= this.#order?.pause((key) => !isReserved(key), this.#deps.keepAlive);
     const failure = this.#state.error ?? this.#writer?.keeper.problem;
     if (!isLasting(failure) && !(failure && this.#isLate(limits.archiveRefuseMs))) return;
-    this.#hold?.refuseWaiters(this.#unshipped('Nothing was written: the archive takes no writes.'));
+    this.#writePause?.refuseWaiters(
+      this.#unshipped('Nothing was written: the archive takes no writes.'),
+    );
   }
 
   #slowWrites({ askWriter }: ArchiveSubject): void {
@@ -414,7 +416,7 @@ export class Archiver implements RunningArchive {
     const mayChange = this.#running === null || this.#writer === null;
     if (mayChange && term !== (this.#writer?.term ?? null)) this.#lead(subject, term);
     this.#recordLag(subject);
-    this.#holdWrites();
+    this.#pauseWrites();
     this.#slowWrites(subject);
     if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, 'tick');
     else this.#cutAside();
@@ -585,7 +587,7 @@ export class Archiver implements RunningArchive {
 
   async #within<T, Late = undefined>(ms: number, work: Promise<T> | null, late?: () => Late) {
     if (work === null) return undefined;
-    return within(this.#deps.timers, ms, work, late).finally(this.#deps.hold());
+    return within(this.#deps.timers, ms, work, late).finally(this.#deps.keepAlive());
   }
 }
 

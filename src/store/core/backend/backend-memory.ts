@@ -49,7 +49,7 @@ export type RepairableStores = KeyValueStores & {
   repair(statePath: string): CheckedState;
 };
 
-export interface MemoryBackendOptions extends Omit<Runtime, 'hold'> {
+export interface MemoryBackendOptions extends Omit<Runtime, 'keepAlive'> {
   /** A MemoryFileSystem, or a FaultyFileSystem over one. */
   readonly fileSystem: FileSystem;
   readonly stores: RepairableStores;
@@ -83,7 +83,7 @@ const memoryPlan: MemoryPlan = {
   scansBytes: 512 * KiB,
 };
 
-const hold: Runtime['hold'] = () => () => undefined;
+const keepAlive: Runtime['keepAlive'] = () => () => undefined;
 
 /** The locked folders of each simulated disk. */
 const locked = new WeakMap<RepairableStores, Set<string>>();
@@ -105,7 +105,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     clock,
     expiryClock: clock,
     events: new EventLog(clock),
-    background: new BackgroundScheduler({ clock, timers, hold }, 'inline'),
+    background: new BackgroundScheduler({ clock, timers, keepAlive }, 'inline'),
     timers,
     random,
     kernel: options.kernel,
@@ -116,7 +116,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     computeQueued: () => 0,
     defer,
     endOfTurn: queueMicrotask,
-    hold,
+    keepAlive,
     eventLoopDelay: () => new EventLoopDelay(punctualLoop),
     lock: async (directory) => lock(stores, directory),
     startLog: async (start, shared) => {

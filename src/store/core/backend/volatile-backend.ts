@@ -7,7 +7,7 @@ import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { limits, planMemory, type ValidatedOptions } from '../../../runtime/config/index.js';
 import {
   eagerDefer,
-  holdProcess,
+  keepProcessAlive,
   nodeClock,
   nodeTimers,
   systemRandom,
@@ -50,8 +50,8 @@ export function volatileBackends(callTiming: Timing): (options: ValidatedOptions
       isVolatile: true,
       callTiming,
       expiryClock: callTiming.clock,
-      hold: holdProcess,
-      background: new BackgroundScheduler({ ...inline, hold: holdProcess }, 'inline'),
+      keepAlive: keepProcessAlive,
+      background: new BackgroundScheduler({ ...inline, keepAlive: keepProcessAlive }, 'inline'),
       cacheBytes,
       memory: planMemory({ cacheBytes, ringBytes }),
       discard: () => undefined,

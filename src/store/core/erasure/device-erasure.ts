@@ -4,7 +4,7 @@
  */
 
 import { limits } from '../../../runtime/config/index.js';
-import { heldPause } from '../../../runtime/io/index.js';
+import { keepAlivePause } from '../../../runtime/io/index.js';
 import type { DeviceSet } from '../../../storage/device/index.js';
 import type { Identity } from '../../../storage/wal/index.js';
 import type { ErasureWaits, Obstacle } from '../../contract/index.js';
@@ -78,6 +78,6 @@ export async function visitFragments(
 ): Promise<void> {
   for (let cursor: number | null = 0; cursor !== null; ) {
     cursor = devices.visit(cursor, limits.garbageStepEntries, visit);
-    if (cursor !== null) await heldPause(backend, 0);
+    if (cursor !== null) await keepAlivePause(backend, 0);
   }
 }

@@ -200,16 +200,16 @@ async function openOrReplace(path: string): Promise<ClassicLevel> {
   // Outside of the `try`: a package that fails to load is no damaged database.
   const Level = classicLevel();
   try {
-    return await hold(Level, path);
+    return await openLock(Level, path);
   } catch (error) {
     if (codeOf(error) === 'LEVEL_LOCKED') throw error;
   }
   removeLevel(path);
-  return hold(Level, path);
+  return openLock(Level, path);
 }
 
 /** Opens the database; throws LevelDB's own error, without abstract-level's wrapping. */
-async function hold(Level: typeof ClassicLevel, path: string): Promise<ClassicLevel> {
+async function openLock(Level: typeof ClassicLevel, path: string): Promise<ClassicLevel> {
   const level = new Level(path, { compression: false, cacheSize: 0 });
   try {
     await level.open();

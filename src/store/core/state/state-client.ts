@@ -5,7 +5,7 @@
 
 import { assert, isThemisError, ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { holdProcess, isTransient, queueMicrotask } from '../../../runtime/io/index.js';
+import { isTransient, keepProcessAlive, queueMicrotask } from '../../../runtime/io/index.js';
 import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import { isStateBroken } from '../../../storage/tables/index.js';
 import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
@@ -85,7 +85,7 @@ export class StateClient {
   #isClosing = false;
   /** No restart may begin: the folder is about to be unlocked. */
   #isClosed = false;
-  /** The newest commit that arrived during `hold`. */
+  /** The newest commit that arrived during `pause`. */
   #next: { readonly position: number; readonly index: number } | null = null;
 
   /** `committedIndex` is the end of the log, which the state may not have applied yet. */
@@ -211,7 +211,7 @@ export class StateClient {
   }
 
   /** Applies nothing that is committed from now on, until `release`. */
-  hold(): void {
+  pause(): void {
     this.#isHeld = true;
   }
 
@@ -347,7 +347,7 @@ export class StateClient {
     }
     this.#interruption = why;
     // Keeps the process alive: committed records remain to be applied.
-    const release = holdProcess();
+    const release = keepProcessAlive();
     try {
       await this.#driver.close();
       this.#driver = await this.#restarted(why, this.#restart);

@@ -32,7 +32,7 @@ export interface CheckpointResult {
 }
 
 export interface CheckpointOptions {
-  readonly backend: Pick<Backend, 'background' | 'computeQueued' | 'hold'>;
+  readonly backend: Pick<Backend, 'background' | 'computeQueued' | 'keepAlive'>;
   readonly snapshotLogBytes: number;
   /** Snapshots on disk at open, newest first. */
   readonly snapshots: readonly CheckpointResult[];
@@ -345,7 +345,7 @@ export class Checkpoint {
     const inThread = () => pass.inThread((throttle) => write({ kind, stop, throttle }));
     if (!this.#options.areLinksOneStep || kind !== 'links' || isRequested) return inThread();
     // A caller may be waiting behind this snapshot, and the scheduler's timer holds no process.
-    return pass.step(() => write({ kind, stop, throttle: null })).finally(backend.hold());
+    return pass.step(() => write({ kind, stop, throttle: null })).finally(backend.keepAlive());
   }
 
   async #run(request: SnapshotRequest): Promise<void> {

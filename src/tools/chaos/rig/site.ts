@@ -1,7 +1,7 @@
 /** The folder, the child processes and the waits of one run. Closing it ends them all. */
 
 import { join } from 'node:path';
-import { type HoldPoint, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { type Breakpoint, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import {
   type FileSystem,
   type InjectedFaults,
@@ -39,7 +39,7 @@ export class Site {
   readonly #isKept: boolean;
   readonly #processes = new Set<ChildProgram>();
   readonly #faults = new Map<string, InjectedFaults>();
-  readonly #holds = new Set<HoldPoint>();
+  readonly #breakpoints = new Set<Breakpoint>();
   #isClosed = false;
 
   /** Makes `folder`. Throws THEMIS_FOLDER_INVALID. */
@@ -64,15 +64,15 @@ export class Site {
   /** Changes the faults of a host; its process applies them within 10 ms. */
   inject(host: string, change: Partial<Omit<InjectedFaults, 'holds'>>): void {
     const none: InjectedFaults = { clockMs: 0, disk: { kind: 'working' }, detours: {}, holds: [] };
-    const faults = { ...none, ...this.#faults.get(host), ...change, holds: [...this.#holds] };
+    const faults = { ...none, ...this.#faults.get(host), ...change, holds: [...this.#breakpoints] };
     this.#faults.set(host, faults);
     replaceFile(this.deps.fileSystem, this.path(`${host}.faults`), JSON.stringify(faults));
   }
 
   /** Has the steps of all processes wait at the point, or go on. */
-  hold(point: HoldPoint, isHeld: boolean): void {
-    if (isHeld) this.#holds.add(point);
-    else this.#holds.delete(point);
+  setBreakpoint(point: Breakpoint, isSet: boolean): void {
+    if (isSet) this.#breakpoints.add(point);
+    else this.#breakpoints.delete(point);
     for (const host of this.#faults.keys()) this.inject(host, {});
   }
 

@@ -167,7 +167,7 @@ async function cutPower(stage: Stage): Promise<void> {
     for (const host of first) {
       site.inject(host, { disk: { kind: 'cached', ms: syncMs, mark: markOf(host) } });
     }
-    await site.sleep(stage.holdMs);
+    await site.sleep(stage.faultMs);
     await cluster.end(founders, 'SIGKILL');
     for (const host of first) site.inject(host, { disk: { kind: 'working' } });
     stage.shot(() => first.some((host) => site.deps.fileSystem.stat(markOf(host)) !== null));

@@ -69,12 +69,12 @@ async function resetConnections(stage: Stage): Promise<void> {
   await stage.act(`reset all connections ${resets} times`, everybody, async () => {
     for (let count = 1; count < resets; count++) {
       stage.cluster.links.reset();
-      await stage.site.sleep(stage.holdMs / resets / 2);
+      await stage.site.sleep(stage.faultMs / resets / 2);
     }
     await stage.clients.writesGoOn();
     // The last reset drops the answers of committed writes.
     stage.cluster.links.disturb(founders, clientHosts, cut);
-    await stage.site.sleep(stage.holdMs / 2);
+    await stage.site.sleep(stage.faultMs / 2);
     stage.cluster.links.reset();
   });
 }

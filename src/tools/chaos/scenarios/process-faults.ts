@@ -17,7 +17,7 @@ export function killNode(stage: Stage, { role, host }: StageTarget): Promise<voi
   return stage.fault(`kill ${role}`, [host], () => killed(stage, [host]));
 }
 
-export function stopNode(stage: Stage, { role, host }: StageTarget, ms = stage.holdMs) {
+export function stopNode(stage: Stage, { role, host }: StageTarget, ms = stage.faultMs) {
   return stage.fault(`stop ${role}`, [host], () => stopped(stage, [host]), { ms });
 }
 

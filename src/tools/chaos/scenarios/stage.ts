@@ -89,7 +89,7 @@ export class Stage {
   /** From 0. */
   readonly round: number;
   /** The planned length of this round's fault. */
-  readonly holdMs: number;
+  readonly faultMs: number;
 
   constructor(deps: StageDeps, round: number, track = 'main') {
     this.deps = deps;
@@ -98,7 +98,7 @@ export class Stage {
     this.clients = deps.clients;
     this.round = round;
     this.random = seededRandom(deps.seed).stream(`round ${round} ${track}`);
-    this.holdMs = 100 * Math.ceil((deps.roundMs * (0.3 + 0.25 * this.random.float())) / 100);
+    this.faultMs = 100 * Math.ceil((deps.roundMs * (0.3 + 0.25 * this.random.float())) / 100);
   }
 
   /** A second stage, for faults that run concurrently with this stage's. */
@@ -150,7 +150,7 @@ export class Stage {
     plan: string,
     hosts: readonly string[],
     begin: () => Promise<() => unknown> | (() => unknown),
-    { ms = this.holdMs, blocks = false } = {},
+    { ms = this.faultMs, blocks = false } = {},
   ): Promise<void> {
     return this.act(`${plan} for ${(ms / 1000).toFixed(1)} s`, hosts, async () => {
       const end = await begin();

@@ -2,20 +2,20 @@
  * Scenarios that hold a short window open. Rival calls meet it, a second fault hits the node that
  * works in it, and rival calls meet it again at the next leader. Only then does the window close.
  */
-import { type HoldPoint, must } from '../../../runtime/base/index.js';
+import { type Breakpoint, must } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import { clientHosts } from '../rig/clients.js';
 import { numberOfNode } from '../rig/own-cluster.js';
 import { committingAt } from '../workloads/commits.js';
 import { firstShards } from '../workloads/first-shards.js';
-import { HeldWindow } from './held-window.js';
 import { holders, makeEveryCall, splitShard, splitsMax } from './operations.js';
+import { PausedWindow } from './paused-window.js';
 import { killed, stopped } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
-const splitPoints: readonly HoldPoint[] = ['split: copied', 'split: closed', 'split: published'];
-const memberPoints: readonly HoldPoint[] = ['members: before promote', 'members: before remove'];
-const commitPoints: readonly HoldPoint[] = ['commit: decided', 'commit: prepared'];
+const splitPoints: readonly Breakpoint[] = ['split: copied', 'split: closed', 'split: published'];
+const memberPoints: readonly Breakpoint[] = ['members: before promote', 'members: before remove'];
+const commitPoints: readonly Breakpoint[] = ['commit: decided', 'commit: prepared'];
 
 /** A stopped node wakes up inside a window that others have closed. */
 const secondFaults = [
@@ -31,7 +31,7 @@ const preparingShards = firstShards.slice(1);
 const [volleyClient = '', ...otherClients] = clientHosts;
 
 /** The points take turns. A round that has missed its window is repeated. */
-function nextPoint({ deps }: Stage, points: readonly HoldPoint[]): HoldPoint {
+function nextPoint({ deps }: Stage, points: readonly Breakpoint[]): Breakpoint {
   const hits = deps.shots.filter((isHit) => isHit()).length;
   return must(points[hits % points.length], 'it is in range');
 }
@@ -60,7 +60,7 @@ function withoutNode(stage: Stage, host: string, role: string, meanwhile: () => 
 }
 
 /** The window has been met if the next leader takes the work up, and waits at the same point. */
-async function replaceHolder(stage: Stage, window: HeldWindow): Promise<void> {
+async function replaceHolder(stage: Stage, window: PausedWindow): Promise<void> {
   const holder = must(window.holders.at(-1), 'the window is open');
   await withoutNode(stage, holder, `the leader that waits at "${window.point}"`, async () => {
     const successor = await window.reached(holder);
@@ -70,9 +70,9 @@ async function replaceHolder(stage: Stage, window: HeldWindow): Promise<void> {
   });
 }
 
-async function holdSplit(stage: Stage): Promise<void> {
+async function pauseSplit(stage: Stage): Promise<void> {
   await stage.clients.aim(volleyClient, 'volley');
-  using window = new HeldWindow(stage, nextPoint(stage, splitPoints));
+  using window = new PausedWindow(stage, nextPoint(stage, splitPoints));
   await splitShard(stage, async () => {
     if ((await window.reached()) === null) return miss(stage, window);
     await callRivals(stage);
@@ -81,7 +81,7 @@ async function holdSplit(stage: Stage): Promise<void> {
 }
 
 /** Moves the replica of a follower, so that the leader makes every step of the change. */
-async function holdMemberChange(stage: Stage): Promise<void> {
+async function pauseMemberChange(stage: Stage): Promise<void> {
   const { cluster } = stage;
   const shard = stage.pick(firstShards);
   const leader = numberOfNode((await stage.leader(shard)).host);
@@ -89,7 +89,7 @@ async function holdMemberChange(stage: Stage): Promise<void> {
   const from = stage.pick(before.filter((node) => node !== leader));
   const outsider = cluster.nodes.find((host) => !before.includes(numberOfNode(host)));
   const newcomer = must(outsider, 'a shard leaves one of four nodes out');
-  using window = new HeldWindow(stage, nextPoint(stage, memberPoints));
+  using window = new PausedWindow(stage, nextPoint(stage, memberPoints));
   await stage.act(`move a replica of shard ${shard}`, [newcomer], async () => {
     await stage.operate('shard', 'move', shard, from, numberOfNode(newcomer));
     const holder = await window.reached();
@@ -102,7 +102,7 @@ async function holdMemberChange(stage: Stage): Promise<void> {
 }
 
 /** The leader and the new member are two of four replicas, which is never a quorum. */
-async function partitionInHalves(stage: Stage, window: HeldWindow, half: readonly string[]) {
+async function partitionInHalves(stage: Stage, window: PausedWindow, half: readonly string[]) {
   const { cluster, site } = stage;
   const others = cluster.nodes.filter((host) => !half.includes(host));
   await callRivals(stage);
@@ -122,7 +122,7 @@ async function partitionInHalves(stage: Stage, window: HeldWindow, half: readonl
  * Has a client begin commits, whose rival calls wait until it ceases. Resolves with whether some
  * of them are open.
  */
-async function openCommits(stage: Stage, window: HeldWindow, client: string): Promise<boolean> {
+async function openCommits(stage: Stage, window: PausedWindow, client: string): Promise<boolean> {
   await stage.clients.aim(client, 'open-commits');
   const holder = await window.reached();
   await stage.site.sleep(meetMs);
@@ -131,12 +131,12 @@ async function openCommits(stage: Stage, window: HeldWindow, client: string): Pr
 }
 
 /** Recovery is held too, so the next leader has the locks for as long as the rivals need. */
-async function holdCommits(stage: Stage): Promise<void> {
+async function pauseCommits(stage: Stage): Promise<void> {
   const { clients, cluster, site } = stage;
   const client = stage.client();
   const { role, host } = await stage.leader(stage.pick(preparingShards));
-  using recovery = new HeldWindow(stage, 'commit: recovery');
-  using window = new HeldWindow(stage, nextPoint(stage, commitPoints));
+  using recovery = new PausedWindow(stage, 'commit: recovery');
+  using window = new PausedWindow(stage, nextPoint(stage, commitPoints));
   const areOpen = await openCommits(stage, window, client);
   await withoutNode(stage, host, `${role} while commits wait at "${window.point}"`, async () => {
     await cluster.until('other nodes lead', (groups) =>
@@ -156,11 +156,11 @@ async function holdCommits(stage: Stage): Promise<void> {
 /** The shard must not close before the commits that are decided have written their parts. */
 async function splitInCommit(stage: Stage): Promise<void> {
   const client = stage.client();
-  using split = new HeldWindow(stage, 'split: copied');
+  using split = new PausedWindow(stage, 'split: copied');
   const closeInCommits = async (): Promise<void> => {
     if ((await split.reached()) === null) return miss(stage, split);
-    using _recovery = new HeldWindow(stage, 'commit: recovery');
-    using commits = new HeldWindow(stage, 'commit: decided');
+    using _recovery = new PausedWindow(stage, 'commit: recovery');
+    using commits = new PausedWindow(stage, 'commit: decided');
     const areOpen = await openCommits(stage, commits, client);
     split.release();
     await stage.site.sleep(meetMs);
@@ -171,12 +171,12 @@ async function splitInCommit(stage: Stage): Promise<void> {
   await splitShard(stage, closeInCommits, stage.pick(preparingShards));
 }
 
-function miss(stage: Stage, window: HeldWindow): void {
+function miss(stage: Stage, window: PausedWindow): void {
   stage.shot(() => false);
   window.release();
 }
 
-function aimAt(points: readonly HoldPoint[]) {
+function aimAt(points: readonly Breakpoint[]) {
   const aim = { what: 'windows that met rivals and a fault', needed: points.length };
   return { aim, roundsMin: points.length };
 }
@@ -185,7 +185,7 @@ export const windowScenarios: readonly ChaosScenario[] = [
   {
     name: 'split-held',
     summary: 'each step of a split waits for rival calls and the loss of its leader',
-    round: holdSplit,
+    round: pauseSplit,
     roundsMax: splitsMax,
     needs: 'registers',
     ...aimAt(splitPoints),
@@ -194,7 +194,7 @@ export const windowScenarios: readonly ChaosScenario[] = [
   {
     name: 'member-change-held',
     summary: 'each step of the move of a replica waits for rival calls and a partition',
-    round: holdMemberChange,
+    round: pauseMemberChange,
     needs: 'registers',
     ...aimAt(memberPoints),
     isSpread: true,
@@ -202,7 +202,7 @@ export const windowScenarios: readonly ChaosScenario[] = [
   {
     name: 'commit-held',
     summary: 'prepared and decided commits wait for rival calls and the loss of a leader',
-    round: holdCommits,
+    round: pauseCommits,
     needs: 'commits',
     ...aimAt(commitPoints),
     probes: ['transaction part restored'],

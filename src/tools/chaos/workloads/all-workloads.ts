@@ -8,7 +8,7 @@ import { commitBeforeRivals, commitBehindPuts, commits, keepCommitting } from '.
 import { counterPrefix, counters } from './counters.js';
 import { expiry } from './expiry.js';
 import type { KeyRecorder } from './key-recorder.js';
-import { holdBeforeCommit, leases } from './leases.js';
+import { leaseBeforeCommit, leases } from './leases.js';
 import { bank, lists, watch } from './lists-and-bank.js';
 import { overwrites } from './overwrites.js';
 import { pages } from './pages.js';
@@ -57,9 +57,9 @@ export const allAims = {
   writes: { workload: 'registers', calls: writeRegisters },
   'lone-scans': { workload: 'scans', calls: scanAlone },
   // Ends during a stop of its holder.
-  'short-lease': { workload: 'leases', calls: holdBeforeCommit(2_000) },
+  'short-lease': { workload: 'leases', calls: leaseBeforeCommit(2_000) },
   // Outlasts an election without a renewal.
-  'long-lease': { workload: 'leases', calls: holdBeforeCommit(30_000) },
+  'long-lease': { workload: 'leases', calls: leaseBeforeCommit(30_000) },
 } satisfies Record<string, { workload: WorkloadName; calls: AimedCalls<unknown> }>;
 
 export type AimName = keyof typeof allAims;

@@ -35,9 +35,9 @@ const ttlMsMin = 1_000;
 const ttlMsMax = 4_000;
 const waitMs = 5_000;
 const writesOfHolder = 2;
-const holdPauseMs = 100;
+const leasePauseMs = 100;
 /** Longer than a fault on a slow host. */
-const holdMsMax = 60_000;
+const commitMsMax = 60_000;
 const [lastHolder, key] = ['lease/last', 'lease/late'];
 /** Only late transactions write these keys, so none may ever exist. */
 const stalePrefix = 'lease/stale/';
@@ -87,10 +87,10 @@ export const leases: Workload<LeaseEntry> = {
  * Takes the lease, and keeps a transaction between the check of its token and its commit. Ready
  * when the transaction is there.
  */
-export function holdBeforeCommit(ttlMs: number): AimedCalls<LeaseEntry> {
+export function leaseBeforeCommit(ttlMs: number): AimedCalls<LeaseEntry> {
   return async (worker, aim) => {
     const { keys, protocol } = worker;
-    for (; !aim.isOver(); await worker.sleep(holdPauseMs)) {
+    for (; !aim.isOver(); await worker.sleep(leasePauseMs)) {
       const lease = await take(worker, ttlMs);
       if (lease === null) continue;
       const call = await timed(worker, () =>
@@ -102,7 +102,7 @@ export function holdBeforeCommit(ttlMs: number): AimedCalls<LeaseEntry> {
             await tx.put(key, `${lease.token}`);
             return machineMs();
           },
-          { lease: fenceOf(lease), protocol, timeoutMs: holdMsMax },
+          { lease: fenceOf(lease), protocol, timeoutMs: commitMsMax },
         ),
       );
       const { token } = lease;
@@ -126,7 +126,7 @@ function fenceOf({ name, token }: Lease): Fence {
 }
 
 async function pauseAndLook(worker: WorkloadWorker<LeaseEntry>, lease: Lease): Promise<void> {
-  await worker.sleep(worker.random.below(holdPauseMs));
+  await worker.sleep(worker.random.below(leasePauseMs));
   const atMs = machineMs();
   if (!lease.signal.aborted) worker.record({ kind: 'held', token: lease.token, atMs });
 }

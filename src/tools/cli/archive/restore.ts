@@ -17,7 +17,7 @@ import {
   usageError,
 } from '../../../runtime/base/index.js';
 import { isUrl, limits } from '../../../runtime/config/index.js';
-import { heldPause, holdProcess } from '../../../runtime/io/index.js';
+import { keepAlivePause, keepProcessAlive } from '../../../runtime/io/index.js';
 import { userRange } from '../../../storage/state/index.js';
 import {
   type BackupReport,
@@ -152,8 +152,8 @@ async function refuseRunning(
   { environment, signal }: CommandContext,
   point: RestorePoint,
 ): Promise<void> {
-  const timing = { timers: environment.timers, hold: holdProcess };
-  await untilAborted(signal, heldPause(timing, 2 * limits.archiveCutMs));
+  const timing = { timers: environment.timers, keepAlive: keepProcessAlive };
+  await untilAborted(signal, keepAlivePause(timing, 2 * limits.archiveCutMs));
   if (!(await point.hasGrown())) return;
   const message =
     `The store ${point.owners[0]} is writing to this archive; nothing was restored. Rehearse ` +

@@ -1,7 +1,7 @@
 /** themis archive status, verify and release. */
 import { usageError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
-import { holdProcess } from '../../../runtime/io/index.js';
+import { keepProcessAlive } from '../../../runtime/io/index.js';
 import {
   type ArchiveObjects,
   keysText,
@@ -31,7 +31,7 @@ export async function withArchive<T>(
   const [word = ''] = words;
   const given = settings.text('archiveKeyFile');
   const keyFile = given ? absolute(context, given) : undefined;
-  const letGo = holdProcess();
+  const letGo = keepProcessAlive();
   try {
     const location = isUrl(word) ? word : absolute(context, word);
     return await use(await openArchive(location, { keyFile, signal }));

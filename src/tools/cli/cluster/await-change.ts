@@ -1,7 +1,7 @@
 /** `--wait` of `shard split` and `shard move`: follows the nodes' reports until the work has ended. */
 import type { ClusterChange } from '../../../protocols/metadata/index.js';
 import { isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
-import { heldPause, holdProcess, isOutage } from '../../../runtime/io/index.js';
+import { isOutage, keepAlivePause, keepProcessAlive } from '../../../runtime/io/index.js';
 import type { GroupHealth, Health } from '../../../store/contract/index.js';
 import { judge, named } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -51,7 +51,7 @@ async function follow(context: CommandContext, change: ShardChange): Promise<Gro
       sentence = (activity ?? health)?.sentence;
       progress.update(ratio);
       before = health;
-      await untilAborted(signal, heldPause({ timers, hold: holdProcess }, pollMs));
+      await untilAborted(signal, keepAlivePause({ timers, keepAlive: keepProcessAlive }, pollMs));
     }
   } finally {
     progress.end();

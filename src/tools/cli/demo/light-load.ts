@@ -40,7 +40,7 @@ export async function lightLoad({ context, seed }: Scene, store: Themis): Promis
       { name: 'ship', run: ({ id }) => store.put(`order/${id}`, 'shipped', { ttlMs: orderTtlMs }) },
     ],
   });
-  const holdLease = async (): Promise<void> => {
+  const useLease = async (): Promise<void> => {
     const lease = await store.lease('demo/scheduler', { signal });
     await untilSignal(AbortSignal.any([signal, lease.signal]));
   };
@@ -50,6 +50,6 @@ export async function lightLoad({ context, seed }: Scene, store: Themis): Promis
     repeat(200, () => transfer(account(), account())),
     repeat(500, () => store.iterator({ gte: user(), limit: 10 }).all()),
     repeat(1_000, () => store.saga('order', {}, { id: now().toString(36), signal })),
-    repeat(1_000, holdLease),
+    repeat(1_000, useLease),
   ]);
 }

@@ -5,14 +5,14 @@ import * as assert from 'uvu/assert';
 import { nodeFolder } from '../../../../src/cluster/member/index.js';
 import { shardFolder } from '../../../../src/cluster/replica/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
-import { holdProcess, nodeClock } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock } from '../../../../src/runtime/io/index.js';
 import { groupKey } from '../../../../src/storage/state/records/state-key.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const clock = nodeClock();
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 /** Keys and values that the state of each node has, beside its own records. */

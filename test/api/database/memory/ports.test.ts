@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import {
   globalTiming,
-  holdProcess,
+  keepProcessAlive,
   seededRandom,
   volatileFileSystem,
 } from '../../../../src/runtime/io/index.js';
@@ -26,7 +26,7 @@ keyValueStoreContract(test, 'volatile', () => {
 });
 
 timersContract(test, 'global', () => {
-  return { ...globalTiming(), passUntil: (done) => done.finally(holdProcess()) };
+  return { ...globalTiming(), passUntil: (done) => done.finally(keepProcessAlive()) };
 });
 
 test.run();

@@ -6,7 +6,7 @@ import { Caller } from '../../../../src/network/frames/index.js';
 import { RemoteStore } from '../../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../../src/network/session/serve-store.js';
 import { DirectLink } from '../../../../src/network/session/store-link.js';
-import { type FramePort, holdProcess, nodeTimers } from '../../../../src/runtime/io/index.js';
+import { type FramePort, keepProcessAlive, nodeTimers } from '../../../../src/runtime/io/index.js';
 import type { OpenStore } from '../../../../src/store/contract/public-store.js';
 
 export type Connect = () => Promise<readonly [FramePort, FramePort]>;
@@ -22,7 +22,7 @@ export function remoteDatabase(
     const store = await openStore(validated);
     const [near, far] = await connect();
     serveStore(store, far);
-    const caller = new Caller(near, { timers: nodeTimers(), hold: holdProcess });
+    const caller = new Caller(near, { timers: nodeTimers(), keepAlive: keepProcessAlive });
     const remote = new RemoteStore(new DirectLink(caller));
     const disconnect = remote.close.bind(remote);
     remote.close = async () => {

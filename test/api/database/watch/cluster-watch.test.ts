@@ -6,14 +6,14 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import { writeBlind } from '../../../../src/cluster/router/routed-transactions.js';
 import { slotOf } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import type { CommitStream } from '../../../../src/store/watch/index.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const { kernel } = loadKernel();
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const leaderNode = (store: ClusterStore) => store.cluster.leaderOf(1)?.node.self.node ?? 1;

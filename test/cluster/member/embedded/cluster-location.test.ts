@@ -1,10 +1,10 @@
 /** Where a cluster may be created. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 test('nodes may have folders, or links to new drives, before the cluster is created', async () => {

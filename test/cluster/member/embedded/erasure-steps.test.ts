@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import { must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { notLeader } from '../../../../src/store/contract/index.js';
 import { clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 test('steps take turns, and a failed one is an obstacle with its own message', async () => {

@@ -3,7 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { type FileSystem, holdProcess, SystemError } from '../../../../src/runtime/io/index.js';
+import {
+  type FileSystem,
+  keepProcessAlive,
+  SystemError,
+} from '../../../../src/runtime/io/index.js';
 import {
   bytes,
   type ClusterDisk,
@@ -13,7 +17,7 @@ import {
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const options = clusterOptions({ shards: 2 });

@@ -5,13 +5,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
 import { KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 /** More than `recoveredBytesMaxOf` keeps, and too little for a snapshot. */

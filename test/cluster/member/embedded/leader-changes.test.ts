@@ -5,11 +5,11 @@ import * as assert from 'uvu/assert';
 import { open, Themis } from '../../../../src/api/database/index.js';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 /** A database whose leader can be made to fail. */

@@ -4,22 +4,22 @@ import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import {
+  type BreakpointHit,
   codeOf,
-  type HoldRequest,
   KiB,
   messageOf,
   must,
-  reachedHolds,
+  reachedBreakpoints,
 } from '../../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { discardKeys, versionFloorKey } from '../../../../src/storage/state/index.js';
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
 import { until } from '../../../promises/trial.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const names = (prefix: string) => Array.from({ length: 24 }, (_, at) => `${prefix}-${at}`);
@@ -69,18 +69,18 @@ async function takeSnapshots(store: ClusterStore): Promise<void> {
 
 /** The snapshots have the prepares, and the logs begin with commits that refer to them. */
 async function takeSnapshotsInCommit(store: ClusterStore): Promise<void> {
-  const hold = (message: unknown): void => {
-    const request = message as HoldRequest;
+  const pause = (message: unknown): void => {
+    const request = message as BreakpointHit;
     if (request.point !== 'commit: decided') return;
     request.released = Promise.all(store.cluster.nodes.map((node) => node?.log.sealSegment())).then(
       () => takeSnapshots(store),
     );
   };
-  reachedHolds.subscribe(hold);
+  reachedBreakpoints.subscribe(pause);
   const puts = names('batch').map((key) => {
     return { type: 'put', key: bytes(key), value: Buffer.alloc(KiB, key) } as const;
   });
-  await store.write(puts).finally(() => reachedHolds.unsubscribe(hold));
+  await store.write(puts).finally(() => reachedBreakpoints.unsubscribe(pause));
 }
 
 function whenEven({ cluster }: ClusterStore): Promise<void> {

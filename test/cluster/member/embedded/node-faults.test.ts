@@ -7,14 +7,14 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess, SystemError } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, SystemError } from '../../../../src/runtime/io/index.js';
 import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const stateOf = (node: number, group: number) =>

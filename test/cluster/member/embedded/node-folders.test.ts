@@ -15,7 +15,7 @@ import {
 } from '../../../../src/cluster/replica/index.js';
 import { codeOf, MiB, must, viewOf, writeU64 } from '../../../../src/runtime/base/index.js';
 import {
-  holdProcess,
+  keepProcessAlive,
   nodeClock,
   readWhole,
   seededRandom,
@@ -36,7 +36,7 @@ import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const own = nodeFolder('/cluster', 2);

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
 import { Participant } from '../../../../src/protocols/transaction/participant/participant.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import {
   bytes,
   type ClusterDisk,
@@ -15,7 +15,7 @@ import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { spreadKeys } from '../../../promises/keys.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 test('what options do not allow is refused, and says why', async () => {

@@ -17,7 +17,7 @@ function callAs(world: NodeWorld, address: string, node: number): Promise<string
   const remote = new RemoteNode({
     number: 0,
     timers: nodeTimers(),
-    hold: () => () => undefined,
+    keepAlive: () => () => undefined,
     connect: () => world.land.openSession(address, { node, incarnation: 1, boot: 1 }),
     lost: () => undefined,
   });

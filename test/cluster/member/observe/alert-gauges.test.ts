@@ -3,12 +3,12 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { NodeWorld } from '../node-world.js';
 
 async function afterStop(check: (world: NodeWorld) => Promise<void>): Promise<void> {
-  const release = holdProcess();
+  const release = keepProcessAlive();
   const world = new NodeWorld(3);
   world.isObserved = true;
   try {

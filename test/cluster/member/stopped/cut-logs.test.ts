@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
-import { type FileHandle, holdProcess, readWhole } from '../../../../src/runtime/io/index.js';
+import { type FileHandle, keepProcessAlive, readWhole } from '../../../../src/runtime/io/index.js';
 import {
   bytes,
   type ClusterDisk,
@@ -14,7 +14,7 @@ import {
 } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const keys = Array.from({ length: 60 }, (_, i) => bytes(`k${i}`));

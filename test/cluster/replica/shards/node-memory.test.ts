@@ -4,11 +4,11 @@ import * as assert from 'uvu/assert';
 import { groupBuffers, NodeMemory } from '../../../../src/cluster/replica/shards/node-memory.js';
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits, planMemory, validateOptions } from '../../../../src/runtime/config/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { codeThrown } from '../../../fixtures/failures.js';
 
-test.after(holdProcess());
+test.after(keepProcessAlive());
 
 const plan = planMemory(validateOptions('node', { memoryBytes: 512 * MiB, cacheBytes: 64 * MiB }));
 

@@ -7,13 +7,13 @@ import { isDamage } from '../../../../src/cluster/replica/shards/open-errors.js'
 import type { ReplicaHost } from '../../../../src/cluster/replica/shards/replica-host.js';
 import type { SnapshotProgress } from '../../../../src/protocols/consensus/index.js';
 import { KiB, MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 /** Followers hear of a commit a moment after the writer. */

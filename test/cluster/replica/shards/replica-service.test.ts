@@ -6,10 +6,10 @@ import type { ReplicaHost } from '../../../../src/cluster/replica/shards/replica
 import { ReplicaService } from '../../../../src/cluster/replica/shards/replica-service.js';
 import type { ShardReplica } from '../../../../src/cluster/replica/shards/shard-replica.js';
 import { codeOf, isThemisError, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const newest = { kind: 'newest' } as const;

@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
 import { KiB, must } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
 import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
@@ -14,7 +14,7 @@ import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { testProbes } from '../../../simulation/probe-table.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const snapshotLogBytes = 64 * KiB;

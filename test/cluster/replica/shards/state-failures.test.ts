@@ -13,7 +13,7 @@ import {
   ThemisError,
 } from '../../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
-import { holdProcess, type Timers } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, type Timers } from '../../../../src/runtime/io/index.js';
 import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index.js';
 import { corrupt } from '../../../../src/storage/state/records/state-record.js';
 import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
@@ -21,7 +21,7 @@ import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 type Call = 'write' | 'get';

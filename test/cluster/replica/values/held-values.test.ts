@@ -5,12 +5,12 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
 import { MiB, must } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const key = bytes('{k}:film');

@@ -6,13 +6,13 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import type { RepairJob } from '../../../../src/storage/blob/index.js';
 import type { RepairRequest } from '../../../../src/store/contract/status.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const key = bytes('film');

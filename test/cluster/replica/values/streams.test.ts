@@ -5,12 +5,12 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';
 import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
-import { holdProcess, seededRandom } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.js';
 import { StreamSource } from '../../../../src/store/writes/stream-source.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const key = bytes('{k}:film');

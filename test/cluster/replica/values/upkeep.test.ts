@@ -13,7 +13,7 @@ import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
 import {
   type Clock,
-  holdProcess,
+  keepProcessAlive,
   nodeClock,
   nodeTimers,
 } from '../../../../src/runtime/io/index.js';
@@ -22,7 +22,7 @@ import { defineRepairMetrics } from '../../../../src/storage/blob/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { backgroundOn } from '../../../doubles/index.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const key = bytes('{k}:film');

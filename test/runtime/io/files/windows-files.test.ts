@@ -47,21 +47,21 @@ const cases: Record<string, readonly [code: string, Case]> = {
   'a rename over a file that a scanner reads': [
     'EPERM',
     (files, windows) => {
-      windows.hold('/b', 1_000, true);
+      windows.keepOpen('/b', 1_000, true);
       files.rename('/d/a', '/b');
     },
   ],
   'a rename of a folder in which a scanner reads': [
     'EPERM',
     (files, windows) => {
-      windows.hold('/d/a', 1_000, true);
+      windows.keepOpen('/d/a', 1_000, true);
       files.rename('/d', '/e');
     },
   ],
   'the deletion of a file that a scanner does not share': [
     'EBUSY',
     (files, windows) => {
-      windows.hold('/b', 1_000, false);
+      windows.keepOpen('/b', 1_000, false);
       files.unlink('/b');
     },
   ],
@@ -80,7 +80,7 @@ for (const [name, [code, run]] of Object.entries(cases)) {
 
 test('a file that stays held fails the call, and keeps its name', () => {
   const { windows, memory } = newDisk();
-  windows.hold('/b', 2_000, false);
+  windows.keepOpen('/b', 2_000, false);
   assert.throws(() => windows.adapted().unlink('/b'), /EBUSY/);
   assert.equal(memory.paths(), ['/b', '/d/a']);
 });

@@ -2,7 +2,7 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { atEndOfTick, holdProcess, nodeTimers } from '../../../../src/runtime/io/index.js';
+import { atEndOfTick, keepProcessAlive, nodeTimers } from '../../../../src/runtime/io/index.js';
 
 /** Fakes the way @sinonjs/fake-timers does: the clock keeps what it replaced. */
 function fakeAsSinon(): () => void {
@@ -40,7 +40,7 @@ test('the end of a turn comes behind its microtasks, whoever asks for it', async
 test('timers that were faked after the import fire', async () => {
   mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'setImmediate'] });
   try {
-    const release = holdProcess();
+    const release = keepProcessAlive();
     await new Promise<void>((resolve) => nodeTimers().after(1, resolve));
     release();
   } finally {

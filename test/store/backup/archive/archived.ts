@@ -6,7 +6,7 @@ import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
 import {
-  holdProcess,
+  keepProcessAlive,
   nodeClock,
   nodeTimers,
   type ObjectStore,
@@ -83,8 +83,8 @@ export class Stepped {
       timers: { ...nodeTimers(), every },
       ...(objects && { objects }),
       random: systemRandom(),
-      hold: () => {
-        const release = holdProcess();
+      keepAlive: () => {
+        const release = keepProcessAlive();
         time.holds.add(release);
         return () => time.holds.delete(release) && release();
       },

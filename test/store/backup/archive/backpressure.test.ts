@@ -28,11 +28,11 @@ class ModelArchive {
 
   constructor(capacity: number, nodes = 1, logBytes = GiB) {
     this.capacity = capacity;
-    const hold = () => {
+    const keepAlive = () => {
       this.holds++;
       return () => void this.holds--;
     };
-    const runtime = { clock: this.clock, timers: memoryTimers(this.clock), hold };
+    const runtime = { clock: this.clock, timers: memoryTimers(this.clock), keepAlive };
     this.nodes = Array.from({ length: nodes }, () => new Backpressure(runtime, logBytes));
   }
 

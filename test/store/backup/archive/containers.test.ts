@@ -196,7 +196,7 @@ for (const layout of [{}, { replicas: 3, shards: 2 }, { shared: true }]) {
         await store.get(bytes('early'));
         return () => Promise.all(writes);
       };
-      const held = await lagBehind(limits.archiveHoldMs + 1_000);
+      const held = await lagBehind(limits.archivePauseMs + 1_000);
       assert.equal(ended, []);
       assert.is(container.time.holds.size, 1, 'waiting writes keep the process alive');
       renameSync(at('away'), options.archive);
@@ -204,7 +204,7 @@ for (const layout of [{}, { replicas: 3, shards: 2 }, { shared: true }]) {
       await container.step();
       assert.equal(await held(), ['ok', 'ok']);
 
-      const refused = await lagBehind(limits.archiveHoldMs + 1_000);
+      const refused = await lagBehind(limits.archivePauseMs + 1_000);
       await container.step(limits.archiveRefuseMs);
       assert.equal(await refused(), ['THEMIS_ARCHIVE_UNAVAILABLE', 'THEMIS_ARCHIVE_UNAVAILABLE']);
       assert.is(container.time.holds.size, 0, 'a lag alone does not');

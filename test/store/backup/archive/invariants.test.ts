@@ -9,7 +9,7 @@ import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
 import { Deferred, KiB, messageOf, must } from '../../../../src/runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
-import { holdProcess, systemRandom } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, systemRandom } from '../../../../src/runtime/io/index.js';
 import {
   Archiver,
   openArchive,
@@ -365,7 +365,7 @@ test('close waits for an upload that begins after it, as long as its bytes need'
   inBucket(async (bucket, at) => {
     const clock = new ManualClock();
     const timers = { ...memoryTimers(clock), every: () => ({ cancel: () => undefined }) };
-    const deps = { clock, timers, random: systemRandom(), hold: holdProcess };
+    const deps = { clock, timers, random: systemRandom(), keepAlive: keepProcessAlive };
     const archive = 's3://backups/slow';
     const archiver = must(await Archiver.of(at('db'), { archive }, deps), 'it has an archive');
     const store = await openAnyStore(validateOptions(at('db'), small));

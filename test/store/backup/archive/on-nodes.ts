@@ -9,7 +9,7 @@ import { connect, type Themis } from '../../../../src/index.js';
 import type { Attempt } from '../../../../src/protocols/transaction/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
 import {
-  holdProcess,
+  keepProcessAlive,
   nodeClock,
   nodeTimers,
   systemRandom,
@@ -62,7 +62,12 @@ test('every moment has whole transfers, and the last one all of them', async () 
   const writer = () => [...archivers].find(([, one]) => one.status().state === 'shipping');
   try {
     for (const node of [1, 2, 3]) {
-      const deps = { clock: nodeClock(), timers, random: systemRandom(), hold: holdProcess };
+      const deps = {
+        clock: nodeClock(),
+        timers,
+        random: systemRandom(),
+        keepAlive: keepProcessAlive,
+      };
       world.archiver = await Archiver.of(world.folder(node), { archive }, deps);
       archivers.set(node, must(world.archiver, 'it has an archive'));
       await world.start(node);
@@ -130,7 +135,7 @@ async function restoredNodes(restore: 'never' | 'if-missing'): Promise<void> {
   const archivers: Archiver[] = [];
   try {
     for (const node of [1, 2, 3]) {
-      const deps = { ...timing, random: systemRandom(), hold: holdProcess };
+      const deps = { ...timing, random: systemRandom(), keepAlive: keepProcessAlive };
       world.archiver = await Archiver.of(world.folder(node), { archive, restore }, deps);
       archivers.push(must(world.archiver, 'it has an archive'));
       await world.start(node);

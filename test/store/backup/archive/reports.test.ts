@@ -79,7 +79,7 @@ for (const options of [{}, { replicas: 3 }]) {
       const store = stepped.store as PlainStore | ClusterStore;
       store.archive.running = stepped.archiver;
       try {
-        stepped.time.nowMs += 2 * limits.archiveHoldMs;
+        stepped.time.nowMs += 2 * limits.archivePauseMs;
         stepped.time.tick();
         assert.is(store.health().verdict, 'failed');
         assert.match(store.health().sentence, 'No write is accepted');

@@ -32,7 +32,7 @@ for (const form of [{}, { replicas: 3 }] as const) {
       const throttle = new WriteThrottle({
         clock,
         timers: memoryTimers(clock),
-        hold: () => () => 0,
+        keepAlive: () => () => 0,
       });
       order.throttle = throttle;
       throttle.limit(1, Infinity);

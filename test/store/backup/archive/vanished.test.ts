@@ -7,7 +7,7 @@ import { messageOf } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
 import {
-  holdProcess,
+  keepProcessAlive,
   nodeClock,
   nodeTimers,
   systemRandom,
@@ -104,7 +104,12 @@ test('until the new base is there, the lag is that of the last whole moment', ()
     const stepped = await written(at('db'), archive);
     const { time } = stepped;
     const clock = { wallMs: () => time.nowMs, monotonicMs: () => time.nowMs };
-    const deps = { clock, timers: nodeTimers(), random: systemRandom(), hold: holdProcess };
+    const deps = {
+      clock,
+      timers: nodeTimers(),
+      random: systemRandom(),
+      keepAlive: keepProcessAlive,
+    };
     const standby = await Archiver.of(at('db'), { archive }, deps);
     const requireSameAtStandby = (): void => {
       const status = stepped.archiver.status();

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
 import { GiB, isThemisError, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
 import {
   Checkpoint,
   type CheckpointOptions,
@@ -27,7 +27,7 @@ function world(overrides: Partial<CheckpointOptions> = {}): World {
     await new Promise((resolve) => setImmediate(resolve));
     if (made.failAt === name) throw new RangeError(`${name} failed`);
   };
-  const runtime = { clock: nodeClock(), timers: nodeTimers(), hold: holdProcess };
+  const runtime = { clock: nodeClock(), timers: nodeTimers(), keepAlive: keepProcessAlive };
   const checkpoint = new Checkpoint({
     backend: { ...runtime, background: new BackgroundScheduler(runtime), computeQueued: () => 0 },
     snapshotLogBytes: 1000,
@@ -284,11 +284,15 @@ test('a snapshot yields to calls, unless the disk is full or other tasks wait', 
   ];
   for (const { spaceLeft, queued, yields } of rows) {
     const clock = { monotonicMs: () => 0, wallMs: () => 0 };
-    const background = new BackgroundScheduler({ clock, timers: nodeTimers(), hold: holdProcess });
+    const background = new BackgroundScheduler({
+      clock,
+      timers: nodeTimers(),
+      keepAlive: keepProcessAlive,
+    });
     background.load.observe(1, 1_000);
     let thousandths = Number.NaN;
     const { checkpoint } = world({
-      backend: { background, hold: holdProcess, computeQueued: () => queued },
+      backend: { background, keepAlive: keepProcessAlive, computeQueued: () => queued },
       spaceLeft: () => spaceLeft,
       write: async ({ throttle }) => {
         thousandths = throttle?.[0] ?? Number.NaN;

@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
 import { Deferred } from '../../../../src/runtime/base/index.js';
 import { bodyOf } from '../../../../src/runtime/codec/index.js';
-import { holdProcess, nodeFileSystem, withFile } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeFileSystem, withFile } from '../../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../../src/runtime/kernel/index.js';
 import { levelStores } from '../../../../src/storage/state/index.js';
 import { tableName, tablesIn } from '../../../../src/storage/tables/index.js';
@@ -82,7 +82,7 @@ for (const [name, form] of Object.entries(forms)) {
       },
     });
     assert.equal(await db.getMany(['changed', 'deleted']), ['new', undefined]);
-    const key = await fixed.promise.finally(holdProcess());
+    const key = await fixed.promise.finally(keepProcessAlive());
     // A follower may apply both batches in one life. Only its internal keys are stale then.
     if (form.replicas === undefined) assert.is(key, 'changed');
     assert.match((await db.health()).findings.join(), 'had an outdated version');

@@ -2,14 +2,14 @@
 import { test } from 'uvu';
 import type { RoutedStore } from '../../../../src/cluster/router/index.js';
 import type { Attempt, ProtocolName } from '../../../../src/protocols/transaction/index.js';
-import { holdProcess, seededRandom } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { mustBeClean } from '../verdicts.js';
 import type { WorkloadDatabase, WorkloadTransaction } from './database.js';
 import { bank, cycle } from './invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from './list-workloads.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const budget = { timeoutMs: 20_000, attemptsMax: 10_000 };

@@ -9,10 +9,10 @@ import type {
   ProtocolName,
   Transactions,
 } from '../../../../src/protocols/transaction/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 test.after(release);
 
 const budget = { timeoutMs: 20_000, attemptsMax: 1_000 };

@@ -16,12 +16,12 @@ import {
   SlotMap,
 } from '../../../../src/protocols/metadata/index.js';
 import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { mapHandlers } from '../../../network/rpc/rpc-fixture.js';
 import { Machine } from '../in-process.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 const clusterId = 'ab'.repeat(16);
 
 /** What the leader of the metadata shard, node 2, was asked for. */
@@ -51,7 +51,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
     const role = node === 1 ? 'leader' : 'follower';
     const groups = [{ group: 1, role, leader: 1, incarnation: 1, commit: 7, applied: 7 } as const];
     const served = new ServedNode({
-      ...{ timers: nodeTimers(), hold: holdProcess, engine: unused, coordinator: unused },
+      ...{ timers: nodeTimers(), keepAlive: keepProcessAlive, engine: unused, coordinator: unused },
       ...{ identity: () => ({ clusterId, node }), serviceOf: unused, openPeer: unused },
       comparisons: unused,
       erase: unused,

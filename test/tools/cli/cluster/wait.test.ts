@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { ShardTerritory } from '../../../../src/cluster/replica/shards/shard-territory.js';
 import { connect, type RunningNode, startNode, type Themis } from '../../../../src/index.js';
 import { Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
-import { holdProcess, nodeTimers, type Timers } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeTimers, type Timers } from '../../../../src/runtime/io/index.js';
 import { pollMs } from '../../../../src/tools/cli/cluster/await-change.js';
 import { lineMs } from '../../../../src/tools/cli/text/progress.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
@@ -15,7 +15,7 @@ import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { Machine } from '../in-process.js';
 
 const root = temporaryFolder();
-const release = holdProcess();
+const release = keepProcessAlive();
 let peers: string[];
 let nodes: RunningNode[];
 let db: Themis;

@@ -4,11 +4,11 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { Machine, type Outcome, type RunOptions } from '../in-process.js';
 import { PlayedNode } from './played-node.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 const first = ['node', '--dir', 'd', '--insecure', '--listen', '127.0.0.1:7101'];
 
 function machineWithFolder(): Machine {

@@ -3,12 +3,12 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { Machine } from '../in-process.js';
 import { PlayedNode } from './played-node.js';
 
-const release = holdProcess();
+const release = keepProcessAlive();
 const words = ['node', '--dir', 'd', '--insecure'];
 
 /** Runs a node until `isHeard`, then stops it; returns everything that was said. */

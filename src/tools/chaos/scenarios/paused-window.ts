@@ -1,19 +1,19 @@
-/** Keeps a short window of a protocol open in all nodes, at its hold point. */
-import type { HoldPoint } from '../../../runtime/base/index.js';
+/** Keeps a short window of a protocol open in all nodes, at its breakpoint. */
+import type { Breakpoint } from '../../../runtime/base/index.js';
 import type { Stage } from './stage.js';
 
-export class HeldWindow {
-  readonly point: HoldPoint;
+export class PausedWindow {
+  readonly point: Breakpoint;
   readonly #stage: Stage;
   /** The hits of probes before the window. */
   readonly #earlierHits: number;
 
   /** From now on, nodes wait at the point. */
-  constructor(stage: Stage, point: HoldPoint) {
+  constructor(stage: Stage, point: Breakpoint) {
     this.point = point;
     this.#stage = stage;
     this.#earlierHits = stage.site.hits.length;
-    stage.site.hold(point, true);
+    stage.site.setBreakpoint(point, true);
   }
 
   /** The node of each step that has waited at the point, in order. */
@@ -31,7 +31,7 @@ export class HeldWindow {
   }
 
   release(): void {
-    this.#stage.site.hold(this.point, false);
+    this.#stage.site.setBreakpoint(this.point, false);
   }
 
   [Symbol.dispose](): void {

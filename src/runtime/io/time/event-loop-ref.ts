@@ -4,7 +4,7 @@
  */
 import type { Runtime, TimerHandle } from './clock.js';
 
-export interface EventLoopHoldDeps extends Pick<Runtime, 'timers' | 'hold'> {
+export interface EventLoopRefDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   /** Whether a call still waits for its answer. */
   readonly isAsked: () => boolean;
 }
@@ -12,20 +12,20 @@ export interface EventLoopHoldDeps extends Pick<Runtime, 'timers' | 'hold'> {
 /** How long a process may live when everything was answered, in milliseconds. */
 export const lookMs = 20;
 
-export class EventLoopHold {
-  readonly #deps: EventLoopHoldDeps;
+export class EventLoopRef {
+  readonly #deps: EventLoopRefDeps;
   #release: (() => void) | null = null;
   #looks: TimerHandle | null = null;
 
-  constructor(deps: EventLoopHoldDeps) {
+  constructor(deps: EventLoopRefDeps) {
     this.#deps = deps;
   }
 
   /** Called for every operation; it returns at once if the process is already held. */
   keep(): void {
     if (this.#release !== null) return;
-    const { hold, timers, isAsked } = this.#deps;
-    this.#release = hold();
+    const { keepAlive, timers, isAsked } = this.#deps;
+    this.#release = keepAlive();
     this.#looks = timers.every(lookMs, () => {
       if (!isAsked()) this.release();
     });

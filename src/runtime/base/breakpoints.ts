@@ -1,11 +1,11 @@
 /**
- * Hold points mark the short windows of a protocol. `themis chaos` subscribes to them, and keeps a
+ * Breakpoints mark the short windows of a protocol. `themis chaos` subscribes to them, and keeps a
  * window open until other calls and a fault have met it (as etcd's failpoints do). A hold only
  * delays a step that a slow link or disk can delay, too.
  */
 import { channel } from 'node:diagnostics_channel';
 
-export type HoldPoint =
+export type Breakpoint =
   | 'split: copied'
   | 'split: closed'
   | 'split: published'
@@ -16,17 +16,17 @@ export type HoldPoint =
   | 'commit: recovery';
 
 /** A subscriber holds the step by setting `released`. */
-export interface HoldRequest {
-  readonly point: HoldPoint;
+export interface BreakpointHit {
+  readonly point: Breakpoint;
   released: Promise<void> | null;
 }
 
-export const reachedHolds = channel('themis:hold');
+export const reachedBreakpoints = channel('themis:hold');
 
 /** Null unless the step must wait, so that a step without a hold stays within its tick. */
-export function holdAt(point: HoldPoint): Promise<void> | null {
-  if (!reachedHolds.hasSubscribers) return null;
-  const request: HoldRequest = { point, released: null };
-  reachedHolds.publish(request);
+export function breakAt(point: Breakpoint): Promise<void> | null {
+  if (!reachedBreakpoints.hasSubscribers) return null;
+  const request: BreakpointHit = { point, released: null };
+  reachedBreakpoints.publish(request);
   return request.released;
 }

@@ -1,16 +1,16 @@
 /** A process lives as long as somebody waits, and hardly longer. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { EventLoopHold, lookMs } from '../../../../src/runtime/io/time/event-loop-hold.js';
+import { EventLoopRef, lookMs } from '../../../../src/runtime/io/time/event-loop-ref.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
 test('it holds once for many, looks now and then, and lets go when nobody waits', () => {
   const clock = new ManualClock();
   let waiting = 2;
   let held = 0;
-  const loop = new EventLoopHold({
+  const loop = new EventLoopRef({
     timers: memoryTimers(clock),
-    hold: () => {
+    keepAlive: () => {
       held++;
       return () => held--;
     },

@@ -17,7 +17,7 @@ async function whileHeld(work: () => Promise<void>): Promise<void> {
   const held = new Set<StateClient>();
   prototype.commit = function (this: StateClient, position, index) {
     held.add(this);
-    this.hold();
+    this.pause();
     commit.call(this, position, index);
   };
   prototype.applyForRead = () => Promise.reject(new Error('A read waits for the state.'));
