@@ -143,7 +143,7 @@ class Rig {
     this.#random = seededRandom(size.seed).stream('cuts');
   }
 
-  /** Takes the images `cut-0`, `cut-1`, ...; returns the acknowledged workers of each. */
+  /** Takes the images `cut-0`, `cut-1`, ...; returns the acknowledged ledgers of each. */
   async live(): Promise<readonly (readonly WorkerLedger[])[]> {
     const acknowledgements = this.#acknowledgements;
     const isFilling = this.#writers.stopAt === 'full-disk';

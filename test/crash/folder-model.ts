@@ -3,9 +3,9 @@
  *
  * A folder is written by workers. Each worker owns a few keys, numbers its writes, and has at most
  * `depth` of them in flight; write `n` of a worker is a function of seed, worker and `n`. As writes
- * take effect in the order of the calls, a worker whose writes up to `r` were reported must be found
- * exactly as after write `m`, for one `m` from `r` to `r + depth`: an acknowledged write that is
- * missing, half a batch, or anything else gives a worker that no `m` explains.
+ * take effect in the order of the calls, a worker whose writes up to `r` were reported must be
+ * found exactly as after write `m`, for one `m` from `r` to `r + depth`: an acknowledged write that
+ * is missing, half a batch, or anything else gives contents that no `m` explains.
  *
  *   key      worker/slot
  *   value    n, length, then bytes that depend on worker, slot, n and length; or nothing at all
@@ -90,7 +90,7 @@ export function writeOf(seed: number, worker: number, slot: number, value: Buffe
 /** The contents of a worker's slots: numbers of writes, 0 for absent. */
 export type WorkerState = readonly number[];
 
-/** The last observed contents of all workers. */
+/** The last observed contents of all workers' slots. */
 export class FolderModel {
   readonly #seed: number;
   #states: WorkerState[] = Array.from({ length: workers }, () =>
@@ -102,9 +102,9 @@ export class FolderModel {
   }
 
   /**
-   * Judges what was found after a round in which `reported` writes of each worker were acknowledged,
-   * and goes on from it. Throws a RangeError that says what no history explains. `hasRefusals`: a
-   * full disk refused writes, so of those in flight any may have taken effect.
+   * Judges what was found after a round in which `reported` writes of each worker were
+   * acknowledged, and goes on from it. Throws a RangeError that says what no history explains.
+   * `hasRefusals`: a full disk refused writes, so of those in flight any may have taken effect.
    */
   judge(
     found: readonly WorkerState[],
@@ -126,7 +126,8 @@ export class FolderModel {
       });
       if (isExplained) continue;
       throw new RangeError(
-        `seed ${this.#seed}, round ${round}: worker ${worker} holds ${after.join(' ')}, which is not ` +
+        `seed ${this.#seed}, round ${round}: ` +
+          `worker ${worker} has ${after.join(' ')}, which is not ` +
           `what ${sure} to ${sure + depth} of its writes leave`,
       );
     }

@@ -27,7 +27,7 @@ interface Scenario {
   readonly snapshots?: boolean;
   /** Writes of one worker in flight. */
   readonly inFlight?: number;
-  /** Workers that are written. Default: all. */
+  /** Workers that write. Default: all. */
   readonly writingWorkers?: number;
   /** Changes the folder before a round. */
   readonly before?: (folder: string, round: number) => void;

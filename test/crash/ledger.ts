@@ -1,9 +1,9 @@
 /**
  * A workload whose remains can be checked without its history.
  *
- * Each worker writes one batch after the other. Batch `n` sets the worker's head to `n`, adds entry `n`
- * and deletes the entry that leaves the window. On a full disk a worker deletes all entries but the
- * newest, and goes on.
+ * Each worker writes one batch after the other. Batch `n` sets the worker's head to `n`, adds entry
+ * `n` and deletes the entry that leaves the window. On a full disk a worker deletes all entries but
+ * the newest, and goes on.
  *
  *   <worker>        n
  *   <worker>/<n>    `ledgerValue(n, bytes)`
@@ -28,7 +28,7 @@ export interface LedgerJob {
   readonly acknowledgements: string | null;
 }
 
-/** A worker holds the entries from `oldest` to `head`, and no others. */
+/** A worker's ledger has the entries from `oldest` to `head`, and no others. */
 export interface WorkerLedger {
   readonly head: number;
   readonly oldest: number;
@@ -50,7 +50,7 @@ export function afterClearing({ head }: WorkerLedger): WorkerLedger {
   return { head, oldest: head };
 }
 
-/** Whether a worker is as acknowledged, or one change further. */
+/** Whether a ledger is as acknowledged, or one change further. */
 export function isWhole(found: WorkerLedger, sure: WorkerLedger, window: number): boolean {
   return [sure, afterBatch(sure, window), afterClearing(sure)].some(
     ({ head, oldest }) => found.head === head && found.oldest === oldest,
@@ -61,7 +61,7 @@ export function lineOf(worker: number, { head, oldest }: WorkerLedger): string {
   return `${worker} ${head} ${oldest}\n`;
 }
 
-/** The workers after all acknowledged changes. The last line may be cut. */
+/** The ledgers after all acknowledged changes. The last line may be cut. */
 export function readLines(before: readonly WorkerLedger[], text: string): readonly WorkerLedger[] {
   const workers = [...before];
   for (const [, worker, head, oldest] of text.matchAll(/(\d+) (\d+) (\d+)\n/g)) {

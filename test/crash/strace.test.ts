@@ -116,7 +116,9 @@ function testInjected(name: string, run: () => Promise<void>): void {
   });
 }
 
-/** Values on devices are overtaken by later ones in the log: then workers are no prefixes. */
+/**
+ * Values on devices are overtaken by later ones in the log: then a worker's writes are no prefix.
+ */
 const inLog = { segmentBytes: MiB, inlineBytesMax: 16 * MiB } as const;
 
 const failures = [

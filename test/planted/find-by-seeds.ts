@@ -31,7 +31,9 @@ export interface Finding {
 
 const script = 'test/simulation/main.js';
 
-/** Plants one bug after the other in each worker; `found` hears of each. In the order of the bugs. */
+/**
+ * Plants one bug after the other in each worker; `found` hears of each. In the order of the bugs.
+ */
 export async function findAll(
   bugs: readonly SimulatedBug[],
   concurrency: number,

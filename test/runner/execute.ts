@@ -143,7 +143,7 @@ function failedAssertionOf({ failsAssertions }: Part, output: string): string | 
 class Watch {
   readonly #startedMs = performance.now();
   readonly #interval: NodeJS.Timeout;
-  /** Null until the other workers are empty. */
+  /** Null until the other workers are idle. */
   #limitedFromMs: number | null = null;
   #processorSeconds: number | null = null;
   #output = { bytes: 0, sinceMs: this.#startedMs };

@@ -14,7 +14,9 @@ export interface Machine {
   readonly jobs: number;
   /** Until the deadline; Infinity without one. */
   secondsLeft(): number;
-  /** `othersDone` is given in the background worker, and resolves when the other workers are empty. */
+  /**
+   * `othersDone` is given in the background worker, and resolves when the other workers are idle.
+   */
   run(part: Part, othersDone: Promise<unknown> | null): Promise<PartResult>;
 }
 
@@ -57,7 +59,9 @@ export function failUnfinished(
   });
 }
 
-/** No worker ends with a long part. Virtual parts come last: the background worker begins with them. */
+/**
+ * No worker ends with a long part. Virtual parts come last: the background worker begins with them.
+ */
 export function longestFirst(parts: readonly Part[]): Part[] {
   const rank = (part: Part): number => Number(part.category === 'virtual');
   return parts.toSorted((a, b) => rank(a) - rank(b) || b.seconds - a.seconds);

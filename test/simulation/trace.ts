@@ -1,6 +1,6 @@
 /**
- * A run's events as one hash, so that two runs of a seed can be compared; or as text. Two accumulators of
- * FNV-1a over whole 32-bit words: it is fed with everything, so it must be quick.
+ * A run's events as one hash, so that two runs of a seed can be compared; or as text. Two
+ * accumulators of FNV-1a over whole 32-bit words: it is fed with everything, so it must be quick.
  */
 const offset = 0x811c9dc5;
 const prime = 0x01000193;

@@ -95,7 +95,7 @@ export class MembershipReconciler {
     const held = change.type === 'addLearner' ? null : breakAt(`members: before ${change.type}`);
     try {
       if (held !== null) {
-        // The next change is chosen anew after the hold.
+        // The next change is chosen anew after the breakpoint.
         await held;
       } else if (change.type === 'remove' && change.node === self.node) {
         // Another leader removes this one, so that no call waits for an election.

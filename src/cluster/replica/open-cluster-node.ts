@@ -385,7 +385,7 @@ function createHost(
       const filled = Math.min(1, limits.segmentFileBytes / segmentBytes);
       return { ...read, leftBytes: (argument.log.limit - read.position) * filled };
     },
-    // The log reports its failure to its own listener, and a closed one needs no hold.
+    // The log reports its failure to its own listener, and a closed one retains nothing.
     retain: (bytes) => void outcomeOf(() => log.retainHistory(group, bytes)),
   };
   return new ReplicaHost(

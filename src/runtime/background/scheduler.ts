@@ -225,8 +225,8 @@ export class BackgroundScheduler {
     this.#timer = { handle, atMs: nowMs + boundedMs };
   }
 
-  #keepProcessAlive(isHeld: boolean): void {
-    if (isHeld) this.#releaseProcess ??= this.#runtime.keepAlive();
+  #keepProcessAlive(isNeeded: boolean): void {
+    if (isNeeded) this.#releaseProcess ??= this.#runtime.keepAlive();
     else {
       this.#releaseProcess?.();
       this.#releaseProcess = null;

@@ -52,8 +52,8 @@ export class SerialQueue {
 }
 
 /**
- * Calls `work` with 0 to count - 1 in order, at most `concurrency` calls at a time. After a failure it
- * starts no further call, waits for the running ones and throws the first failure.
+ * Calls `work` with 0 to count - 1 in order, at most `concurrency` calls at a time. After a failure
+ * it starts no further call, waits for the running ones and throws the first failure.
  */
 export async function inParallel(
   count: number,

@@ -4,8 +4,8 @@
  *
  * Shards are taken in blocks that stay in the first cache, together with the words in which the
  * four targets of a block are summed up, one word for each byte. The last sources of a block cut
- * the words into outputs, the bytes of one target each. Memory is read four bytes at a time, through
- * a DataView, which takes any alignment.
+ * the words into outputs, the bytes of one target each. Memory is read four bytes at a time,
+ * through a DataView, which takes any alignment.
  */
 import { must, viewOf } from '../base/index.js';
 import { blockProduct } from './block-product.js';

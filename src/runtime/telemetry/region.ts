@@ -17,7 +17,7 @@ export interface ArenaLayout {
   readonly series: readonly SeriesLayout[];
 }
 
-/** Instruments of one region. Unknown names are defects: the arena defines every series at start. */
+/** A region's instruments. Unknown names are defects: the arena defines every series at start. */
 export interface MetricsRegion {
   counter(name: string, labels?: Labels): Counter;
   histogram(name: string, labels?: Labels): Histogram;

@@ -21,10 +21,10 @@ const pauseMsMax = 500;
  * subject test their condition once, so that one open reader does not cost its time in every shard.
  */
 export class ErasureWaits {
-  readonly #runtime: Pick<Runtime, 'timers' | 'hold'>;
+  readonly #runtime: Pick<Runtime, 'timers' | 'keepAlive'>;
   readonly #failed = new Set<WaitSubject>();
 
-  constructor(runtime: Pick<Runtime, 'timers' | 'hold'>) {
+  constructor(runtime: Pick<Runtime, 'timers' | 'keepAlive'>) {
     this.#runtime = runtime;
   }
 

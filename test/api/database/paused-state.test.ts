@@ -10,7 +10,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 const keys = 4_000;
 const keyAt = (number: number) => `key ${10_000 + number}`;
 
-/** Holds every state of this process during `work`. A read that waits for one fails. */
+/** Pauses every state of this process during `work`. A read that waits for one fails. */
 async function whileHeld(work: () => Promise<void>): Promise<void> {
   const { prototype } = StateClient;
   const { commit, applyForRead } = prototype;

@@ -120,7 +120,7 @@ test('one copy suffices under writes, over a kill and a power cut of its receive
     const absence = new Absence(cluster, 2, 30);
     absence.absent.start();
     absence.until('the copy runs', () => absence.arrived.length > 0);
-    // More than the leader keeps without a hold.
+    // More than the leader keeps unless it retains history.
     for (let batch = 0; batch < 28; batch++) cluster.wait(absence.write());
     absence.goesOnTo(20);
     absence.restart(absence.absent, 'killed', 1_000);

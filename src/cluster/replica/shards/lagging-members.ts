@@ -2,8 +2,8 @@
  * A leader's members whose entries have left its memory. It reads their entries from the node's log
  * on disk, holds that log until they have caught up, and reports those that do not.
  *
- * The hold adds twice the size of the state to the log's history. If clients log more than that
- * during one copy of the state, they write faster than the link carries, and no hold would help.
+ * The log retains extra history of twice the size of the state. If clients log more than that
+ * during one copy of the state, they write faster than the link carries, and no history would help.
  */
 
 import { EntryBlock, type EntryName, type PaxosGroup } from '../../../protocols/consensus/index.js';
@@ -21,7 +21,7 @@ type ReadEntries = StoredEntries & { readonly leftBytes: number };
 
 export interface LogOnDisk {
   read(query: Pick<EntriesQuery, 'after' | 'last' | 'position'>): Promise<ReadEntries>;
-  /** Replaces this group's part of the hold. */
+  /** Replaces this group's part of the retained history. */
   retain(bytes: number): void;
 }
 
@@ -50,7 +50,7 @@ interface LaggingMember {
   finding: string | null;
 }
 
-/** Invariant: the log is held, and the timer runs, exactly while there is a lagging member. */
+/** Invariant: the log is retained, and the timer runs, exactly while there is a lagging member. */
 export class LaggingMembers {
   readonly #deps: LaggingMembersDeps;
   readonly #members = new Map<number, LaggingMember>();
@@ -116,7 +116,7 @@ export class LaggingMembers {
     member.progress.note(sentBytes, totalBytes);
   }
 
-  /** Holds the log for a member until it has caught up. */
+  /** Retains the log for a member until it has caught up. */
   track(node: number): LaggingMember {
     const known = this.#members.get(node);
     if (known !== undefined) return known;
@@ -175,7 +175,7 @@ export class LaggingMembers {
     return bytes > Math.max(this.#deps.stateBytes(), shortBytes);
   }
 
-  /** Returns whether the member still needs the hold and its copy. */
+  /** Returns whether the member still needs the retained log and its copy. */
   #check(node: number, member: LaggingMember): boolean {
     const [replica, { clock }] = [this.#replica, this.#deps.backend];
     const source = this.#deps.isSending(node) ? 'snapshot' : (replica?.sourceFor(node) ?? null);

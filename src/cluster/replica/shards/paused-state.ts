@@ -2,7 +2,7 @@
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { StateClient } from '../../../store/core/index.js';
 
-/** Longest hold at a mark, in milliseconds: writers need room in the ring. */
+/** Longest pause at a mark, in milliseconds: writers need room in the ring. */
 const pauseMsMax = 500;
 /** Interval of checking whether the snapshot has begun, in milliseconds. */
 const checkMs = 1;

@@ -25,7 +25,9 @@ const batchSizeMax = 1_024;
 
 export class OrphanQueue {
   readonly #deps: OrphanQueueDeps;
-  /** By `subqueueKeyOf`. `clear` replaces the map, so a running batch detects a loss of leadership. */
+  /**
+   * By `subqueueKeyOf`. `clear` replaces the map, so a running batch detects a loss of leadership.
+   */
   #subqueues = new Map<string, OrphanSubqueue>();
 
   constructor(deps: OrphanQueueDeps) {

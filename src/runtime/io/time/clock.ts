@@ -39,7 +39,7 @@ export function pause(timers: Pick<Timers, 'after'>, ms: number): Promise<void> 
   });
 }
 
-/** A pause within a call that a user awaits: `keepAlive` keeps the process alive, as no timer does. */
+/** A pause within a call that a user awaits. It keeps the process alive, as no timer does. */
 export function keepAlivePause(
   {
     timers,

@@ -21,7 +21,7 @@ export class EventLoopRef {
     this.#deps = deps;
   }
 
-  /** Called for every operation; it returns at once if the process is already held. */
+  /** Called for every operation; it returns at once if the process is already kept alive. */
   keep(): void {
     if (this.#release !== null) return;
     const { keepAlive, timers, isAsked } = this.#deps;

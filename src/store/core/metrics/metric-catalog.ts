@@ -2,8 +2,8 @@
  * Every metric of the embedded engine: name, unit, help and buckets, defined once at start.
  *
  * Names are `themis_<subsystem>_<what>_<unit>[_total]` in base units (seconds, bytes). Other
- * threads find their instruments by name in their region (telemetry's attachRegion): themis_log_* in
- * region `log`, themis_state_* in region `state`.
+ * threads find their instruments by name in their region (telemetry's attachRegion): themis_log_*
+ * in region `log`, themis_state_* in region `state`.
  */
 
 import { defineSagaMetrics } from '../../../protocols/saga/index.js';

@@ -76,7 +76,7 @@ export class StateClient {
   #appliedPosition: number;
   #watching = false;
   #failure: ThemisError | null = null;
-  #isHeld = false;
+  #isPaused = false;
   #eagerBytes: number = limits.applyEagerBytes;
   #interruption: ThemisError | null = null;
   #restarting: Promise<void> | null = null;
@@ -163,7 +163,7 @@ export class StateClient {
 
   /** Everything up to `index`, which ends at `position`, is committed and may be applied. */
   commit(position: number, index: number): void {
-    if (this.#isHeld) {
+    if (this.#isPaused) {
       this.#next = { position, index };
       return;
     }
@@ -212,12 +212,12 @@ export class StateClient {
 
   /** Applies nothing that is committed from now on, until `release`. */
   pause(): void {
-    this.#isHeld = true;
+    this.#isPaused = true;
   }
 
   release(): void {
     const next = this.#next;
-    this.#isHeld = false;
+    this.#isPaused = false;
     this.#next = null;
     if (next !== null) this.commit(next.position, next.index);
   }

@@ -143,7 +143,7 @@ export class Stage {
   }
 
   /**
-   * Holds a fault for `ms` and, unless it `blocks` writes, until writes succeed despite it. `begin`
+   * Keeps a fault for `ms` and, unless it `blocks` writes, until writes succeed despite it. `begin`
    * returns the function that ends the fault.
    */
   fault(

@@ -1,6 +1,6 @@
 /**
- * Clients add jobs to one queue in transactions, and run workers that compete for them. At the end
- * the judge empties the queue, and job-history.ts judges the runs of each job.
+ * Clients add jobs to one queue in transactions, and run queue workers that compete for them. At
+ * the end the judge empties the queue, and job-history.ts judges the runs of each job.
  */
 import { openQueue, type Queue, type QueueJob } from '../../../modules/queue/index.js';
 import { KiB, ThemisError } from '../../../runtime/base/index.js';
@@ -30,14 +30,14 @@ const delayMsMax = 3_000;
 /** Longer than any run. */
 const waitingMs = 86_400_000;
 const concurrencyMax = 16;
-/** A worker stops after this time, which shows that its ended jobs are settled. */
+/** A queue worker stops after this time, which shows that its ended jobs are settled. */
 const shiftMs = 3_000;
 /** On a slow host it goes on until it has run some jobs. */
 const shiftRuns = 4;
 const shiftMsMax = 15_000;
 /** Producers pause above this many due jobs, behind which a retry would wait. */
 const backlogMax = 16;
-/** Some jobs run for long enough that another worker could take them. */
+/** Some jobs run for long enough that another queue worker could take them. */
 const jobMsMin = 50;
 const jobMsMax = 4_000;
 

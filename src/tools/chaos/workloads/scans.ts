@@ -1,7 +1,7 @@
 /**
- * Each worker deletes keys of a range of its own and puts them back, and scans the range as soon as a
- * write is acknowledged. At that time the write may be only in the log, and not yet in the tables.
- * The range has no other writer, so each scan has one right answer.
+ * Each worker deletes keys of a range of its own and puts them back, and scans the range as soon as
+ * a write is acknowledged. At that time the write may be only in the log, and not yet in the
+ * tables. The range has no other writer, so each scan has one right answer.
  */
 import type { AbstractIteratorOptions } from 'abstract-level';
 import { type PrefixRange, rangeOf } from '../../checker/index.js';

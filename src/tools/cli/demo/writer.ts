@@ -2,8 +2,8 @@
  * The process that the demo kills: it writes and reports acknowledgements until then.
  *
  * On stdout, a line each: `opening`, `open`, then the worker and a full stop for every acknowledged
- * write. A worker starts its next write only when the system has that line, so at a kill each worker
- * has at most one unreported write.
+ * write. A worker starts its next write only when the system has that line, so at a kill each
+ * worker has at most one unreported write.
  */
 import { createHash } from 'node:crypto';
 import { inParallel, KiB, must } from '../../../runtime/base/index.js';
@@ -15,8 +15,8 @@ export const workerCount = 32;
 const slotsPerWorker = 64;
 
 /**
- * The writes of a worker, known to parent and child alike. Workers share no keys; keys are overwritten
- * again and again; every 16th write is a delete, every 64th value a large one.
+ * The writes of a worker, known to parent and child alike. Workers share no keys; keys are
+ * overwritten again and again; every 16th write is a delete, every 64th value a large one.
  */
 export function workerWrite(
   seed: number,

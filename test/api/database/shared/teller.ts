@@ -43,9 +43,9 @@ async function work({ folder, name }: TellerJob, report: (one: TellerReport) => 
     });
   };
   const put = (key: string, at: number) => db.put(key, at);
-  const workers = [transfer, put, put, put].map(async (write, worker) => {
+  const loops = [transfer, put, put, put].map(async (write, loop) => {
     for (let at = 0; !isStopped; at++) {
-      const key = `${write.name}/${name}/${worker}/${at}`;
+      const key = `${write.name}/${name}/${loop}/${at}`;
       await write(key, at);
       report({ kind: 'written', name, key });
       const sum = (await db.getMany(accounts)).reduce((all = 0, one = 0) => all + one, 0);
@@ -61,7 +61,7 @@ async function work({ folder, name }: TellerJob, report: (one: TellerReport) => 
       last = count;
     }
   };
-  await Promise.all([follow(), Promise.all(workers).then(() => watch.close())]);
+  await Promise.all([follow(), Promise.all(loops).then(() => watch.close())]);
   await db.close();
 }
 
