@@ -10,14 +10,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../src/index.js';
 import { codeOf, MiB } from '../../src/runtime/base/index.js';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
 import { openLevelStore } from '../../src/storage/state/index.js';
+import { hasAddon } from '../fixtures/addon.js';
 import { hasRepairedState } from '../fixtures/state-repairs.js';
 import { rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import { copyOf, keyAt, largeStore, load, readers, records, valueAt } from './large-state.js';
 
 // real-time: elections, and catch-up within deadlines
-const hasAddon = loadLevelCalls(undefined) !== null;
 const sound = hasAddon ? await largeStore({ replicas: 3 }) : '';
 const nodes = [1, 2, 3];
 const shardOf = (folder: string, node: number) => join(folder, `node-${node}/shards/group-1`);

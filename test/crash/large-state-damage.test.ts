@@ -12,8 +12,8 @@ import * as assert from 'uvu/assert';
 import { open } from '../../src/index.js';
 import { codeOf, GiB, must } from '../../src/runtime/base/index.js';
 import { nodeFileSystem } from '../../src/runtime/io/index.js';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
 import { findState } from '../../src/store/core/index.js';
+import { hasAddon } from '../fixtures/addon.js';
 import { changeFile, rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import {
   audited,
@@ -26,7 +26,6 @@ import {
   valueAt,
 } from './large-state.js';
 
-const hasAddon = loadLevelCalls(undefined) !== null;
 const sound = hasAddon ? await largeStore() : '';
 const fast = { scrubBytesPerSecond: GiB };
 const { iterator: scanAll, get: getAll } = readers;

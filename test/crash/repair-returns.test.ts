@@ -6,13 +6,12 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
+import { hasAddon, testAddon } from '../fixtures/addon.js';
 import { changeFile, tablesOf } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { copyOf, keyAt, load, readers } from './large-state.js';
 
 const records = 2_000;
-const hasAddon = loadLevelCalls(undefined) !== null;
 const { iterator: scanAll } = readers;
 
 async function linkedStore(): Promise<string> {
@@ -28,10 +27,6 @@ async function linkedStore(): Promise<string> {
 
 const sound = hasAddon ? await linkedStore() : '';
 const snapshotsIn = (folder: string): string[] => readdirSync(join(folder, 'snapshots'));
-
-function testAddon(title: string, run: () => Promise<void>): void {
-  test(title, async () => (hasAddon ? run() : console.log(`skip: ${title}: needs the addon`)));
-}
 
 testAddon('a state or a snapshot that a failed open has set aside is used again', async () => {
   for (const kept of ['state', 'snapshot']) {

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../src/index.js';
 import { codeOf, MiB, messageOf, must, ThemisError } from '../../src/runtime/base/index.js';
 import { SystemError, seededRandom } from '../../src/runtime/io/index.js';
-import { tableFiles } from '../../src/storage/tables/table-files.js';
+import { testAddon } from '../fixtures/addon.js';
 import { tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import {
@@ -198,8 +198,7 @@ test('whatever is written, read and snapshotted while states break, nothing is l
   assert.ok(all.rebuilds > 40 && all.kept > 20 && all.lost > 0, JSON.stringify(all));
 });
 
-test('compactRange rejects if its flush fails, and no write is lost', async () => {
-  if (tableFiles(undefined) === null) return;
+testAddon('compactRange rejects if its flush fails, and no write is lost', async () => {
   const folder = temporaryFolder();
   let db = await open(folder, options);
   const writer = new Writer(db);

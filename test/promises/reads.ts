@@ -375,7 +375,7 @@ export const reads: Topic = {
     },
   ),
 
-  'health has no caveats where the addon runs': marked({ movesMax: 1 }, async ({ db }) => {
+  'health has caveats only without the addon': marked({ movesMax: 1 }, async ({ db }) => {
     const [{ kernel }, { caveats }] = [await db.info(), await db.health()];
     assert.is(caveats.length === 0, kernel.name.startsWith('addon/'));
   }),

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { testAddon } from '../fixtures/addon.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { addonFile, root } from '../runtime/kernel/addon-file.js';
+import { root } from '../runtime/kernel/addon-file.js';
 import { openBy } from './forms.js';
 
 /** Such an addon differs only in that it lacks this export (native/binding/level.cc). */
@@ -32,9 +33,7 @@ function runWithoutLevelDb(script: URL, ...words: string[]): string {
   return stdout;
 }
 
-const withAddon = addonFile === null ? test.skip : test;
-
-withAddon('health has a caveat in every form, and names each node', () => {
+testAddon('health has a caveat in every form, and names each node', () => {
   const printed = runWithoutLevelDb(new URL('./without-leveldb-child.js', import.meta.url));
   const outcomes: { value: string; caveats: string[] }[] = JSON.parse(printed);
   const said = outcomes.map(({ value, caveats }) => [
@@ -48,7 +47,7 @@ withAddon('health has a caveat in every form, and names each node', () => {
   ]);
 });
 
-withAddon('doctor warns, and says how to get a whole addon', async () => {
+testAddon('doctor warns, and says how to get a whole addon', async () => {
   const folder = temporaryFolder();
   await (await openBy({ kind: 'plain', folder })).close();
   const cli = pathToFileURL(join(root, 'dist/bundle/admin/cli/main.js'));

@@ -49,6 +49,13 @@ const bans: readonly Ban[] = [
     say: '`rmSync`, which may delete nothing on Windows; use removeTree',
     holds: inProduct,
   },
+  { pattern: /\btest\.skip\b/g, say: 'a skip without a name; use testIf' },
+  {
+    pattern:
+      /\bif \(.*(?:hasAddon|[aA]ddon\w* ===|loadLevelCalls|tableFiles).*\) return(?:;| assert\b)/g,
+    say: 'a test that passes without the addon; use testAddon',
+    holds: (path) => path.startsWith('test/'),
+  },
   { pattern: /\bexport default\b/g, say: 'a default export; name it' },
   {
     pattern: /\bnew Error\(/g,

@@ -289,6 +289,13 @@ const banned: readonly (readonly [string, string, string])[] = [
 for (const [path, code, say] of banned) {
   rejects(checkBanned, `"${code}" in ${path}`, { [path]: `\n${code}` }, `${path}:2: ${say}`);
 }
+rejects(
+  checkBanned,
+  'a silent skip',
+  { 'test/a.ts': 'test.skip(a);\nif (addonFile === null) return;' },
+  'test/a.ts:1: a skip without a name; use testIf',
+  'test/a.ts:2: a test that passes without the addon; use testAddon',
+);
 accepts(checkBanned, 'what only looks banned', {
   'src/storage/wal/a.ts':
     "// any of these: new Error( Date.now(\nif (!a && b !== c) AbortSignal.any([x]);\nf('x!', `any ${y} !`, /any!/);",

@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, Themis } from '../../../src/index.js';
-import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { findWrongKeys, type KeyEvent } from '../../../src/tools/checker/index.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { randomSeed } from '../../fixtures/test-seed.js';
 
@@ -185,18 +185,20 @@ test('a close waits for a scan that has its entries, and waits for the event loo
   assert.is(answered, 30);
 });
 
-test('scans that wait for the event loop share the resources that a close waits for', async () => {
-  await using db = await open(temporaryFolder(), small);
-  await db.put('k', 'v'.repeat(60_000));
-  if (loadLevelCalls(undefined) === null) return console.log('skip: lean scans need the addon');
-  const attached = new Set<object>();
-  db.attachResource = (resource) => void attached.add(resource);
-  db.detachResource = (resource) => void attached.delete(resource);
-  const scans = Array.from({ length: 30 }, () => db.values().all());
-  assert.ok(attached.size <= 3, `${attached.size} resources`);
-  await Promise.all(scans);
-  assert.is(attached.size, 0);
-});
+testAddon(
+  'scans that wait for the event loop share the resources that a close waits for',
+  async () => {
+    await using db = await open(temporaryFolder(), small);
+    await db.put('k', 'v'.repeat(60_000));
+    const attached = new Set<object>();
+    db.attachResource = (resource) => void attached.add(resource);
+    db.detachResource = (resource) => void attached.delete(resource);
+    const scans = Array.from({ length: 30 }, () => db.values().all());
+    assert.ok(attached.size <= 3, `${attached.size} resources`);
+    await Promise.all(scans);
+    assert.is(attached.size, 0);
+  },
+);
 
 test('short scans beside writers show one point in time of the history', async () => {
   await using db = await open(temporaryFolder(), small);

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { testIf } from '../../runner/skip.js';
 import { onSockets } from './socket-nodes.js';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
@@ -17,7 +18,7 @@ const plugin = '/usr/bin/grpc_python_plugin';
 const hasGrpcio =
   existsSync(plugin) && spawnSync(python, ['-c', 'import grpc, google.protobuf']).status === 0;
 
-(hasGrpcio ? test : test.skip)('the example prints what its comments say', async () => {
+testIf(hasGrpcio, 'python3-grpcio')('the example prints what its comments say', async () => {
   const page = readFileSync(join(root, 'docs/reference/GRPC.md'), 'utf8');
   const [, example = ''] = /```python\n([\s\S]*?)```/.exec(page) ?? [];
   const expected = [...example.matchAll(/# => (.*)$/gm)].map(([, line]) => line);

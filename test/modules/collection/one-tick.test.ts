@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type ThemisOptions, typed } from '../../../src/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const definition = {
@@ -28,7 +28,7 @@ const codeOf = (call: Promise<unknown>) =>
 for (const form of [{}, { replicas: 3 }]) {
   const name = JSON.stringify(form);
 
-  test(`a page sees pending writes and a dropped index, without a scan: ${name}`, async () => {
+  testAddon(`a page sees pending writes and a dropped index, without a scan: ${name}`, async () => {
     const { db, tickets, bySeat } = await openTickets(form);
     const attach = db.attachResource.bind(db);
     let iterators = 0;
@@ -40,7 +40,7 @@ for (const form of [{}, { replicas: 3 }]) {
       await tickets.put({ id: 1, seat });
       assert.equal((await bySeat.page({ gte: [100] })).records, [{ id: 1, seat }]);
     }
-    assert.ok(iterators < 10 || loadLevelCalls(undefined) === null, `${iterators} iterators`);
+    assert.ok(iterators < 10, `${iterators} iterators`);
     await (await db.collection('tickets', definition)).dropIndex('bySeat');
     assert.is(await codeOf(bySeat.page()), 'THEMIS_COLLECTION_CHANGED');
     await db.close();

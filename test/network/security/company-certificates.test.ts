@@ -12,11 +12,12 @@ import { nodeTimers } from '../../../src/runtime/io/index.js';
 import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
 import { readWholeFile } from '../../../src/tools/cli/common/read-file.js';
 import { writeText } from '../../../src/tools/cli/object/target-file.js';
+import { testIf } from '../../runner/skip.js';
 import { Machine } from '../../tools/cli/in-process.js';
 import { dayMs, TestFolder } from './certificates.js';
 import { byOpenssl, caExtensions, hasOpenssl, type OpensslRequest, openssl } from './openssl.js';
 
-const check = hasOpenssl ? test : test.skip;
+const check = testIf(hasOpenssl, 'openssl');
 const asNode = 'subjectAltName=URI:urn:themis:node:shop:1';
 const asClient = 'subjectAltName=URI:urn:themis:client:shop:web,URI:urn:themis:role:read';
 

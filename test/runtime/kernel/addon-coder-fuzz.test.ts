@@ -7,12 +7,13 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
+import { codeOf, must } from '../../../src/runtime/base/index.js';
 import type { AddonCoder } from '../../../src/runtime/kernel/addon.js';
 import type { ShardProduct } from '../../../src/runtime/kernel/coding-kernel.js';
 import type { Slab } from '../../../src/runtime/kernel/index.js';
 import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
 import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { nativeAddon } from './addon-coders.js';
 
 const slabBytes = 1_500;
@@ -216,6 +217,8 @@ function fill(bytes: Uint8Array, seed: number): void {
   }
 }
 
+testAddon('the coders of the addon get any arguments', () => assert.ok(nativeAddon?.coders.length));
+
 for (const coder of nativeAddon?.coders ?? []) {
   for (const shared of [true, false]) {
     test(`${coder.name}: any arguments, ${shared ? 'shared memory' : 'an ArrayBuffer'}`, () => {
@@ -234,9 +237,8 @@ for (const coder of nativeAddon?.coders ?? []) {
   }
 }
 
-test('a matrix of any kind is refused or opened', () => {
-  const [coder] = nativeAddon?.coders ?? [];
-  if (coder === undefined) return;
+testAddon('a matrix of any kind is refused or opened', () => {
+  const coder = must(nativeAddon?.coders[0], 'the scalar coder at least');
   const list = (max: number): fc.Arbitrary<unknown> =>
     mostly(
       fc

@@ -9,6 +9,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import type { Addon, AddonCoder } from '../../../src/runtime/kernel/addon.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { nativeAddon } from './addon-coders.js';
 
 /** Not among the types of Node. */
@@ -28,11 +29,11 @@ function refused(call: () => unknown, words: string): void {
 }
 
 function withCoder(body: (addon: Addon, coder: AddonCoder) => void): void {
-  if (nativeAddon === null) return; // No addon was built: nothing keeps anything.
-  body(nativeAddon, must(nativeAddon.coders[0], 'the scalar coder at least'));
+  const addon = must(nativeAddon, 'the addon');
+  body(addon, must(addon.coders[0], 'the scalar coder at least'));
 }
 
-test('what was closed is refused, also when its place is taken again', () => {
+testAddon('what was closed is refused, also when its place is taken again', () => {
   withCoder((addon, coder) => {
     const bytes = new Uint8Array(new SharedArrayBuffer(256));
     const slab = addon.slabOpen(bytes);
@@ -54,7 +55,7 @@ test('what was closed is refused, also when its place is taken again', () => {
   });
 });
 
-test('a plan belongs to its coder', () => {
+testAddon('a plan belongs to its coder', () => {
   withCoder((addon, coder) => {
     const slab = addon.slabOpen(new Uint8Array(256));
     const plan = coder.planOpen(...one);
@@ -67,7 +68,7 @@ test('a plan belongs to its coder', () => {
   });
 });
 
-test('the numbers of open slabs and plans are bounded', () => {
+testAddon('the numbers of open slabs and plans are bounded', () => {
   withCoder((addon, coder) => {
     const bytes = new Uint8Array(64);
     const fill = (open: () => number, what: string): number[] => {
@@ -91,7 +92,7 @@ test('the numbers of open slabs and plans are bounded', () => {
   });
 });
 
-test('an ArrayBuffer that was moved to another owner is refused, not read', () => {
+testAddon('an ArrayBuffer that was moved to another owner is refused, not read', () => {
   withCoder((addon, coder) => {
     const bytes = new Uint8Array(256).fill(7);
     const slab = addon.slabOpen(bytes);
@@ -105,7 +106,7 @@ test('an ArrayBuffer that was moved to another owner is refused, not read', () =
   });
 });
 
-test('a slab keeps its memory alive, and a WebAssembly.Memory may grow meanwhile', () => {
+testAddon('a slab keeps its memory alive, and a WebAssembly.Memory may grow meanwhile', () => {
   withCoder((addon, coder) => {
     const memory = new Memory({ initial: 1, maximum: 64, shared: true });
     const slab = addon.slabOpen(new Uint8Array(memory.buffer));
@@ -140,35 +141,37 @@ const text = `
   parentPort.postMessage([slab, plan]);
 `;
 
-test('streamed bytes are there when another thread is told so; eight threads at once', async () => {
-  if (nativeAddon === null) return;
-  const { addonFile } = await import('./addon-file.js');
-  const length = 8_192;
-  const rounds = 200;
-  const numbers = await Promise.all(
-    Array.from({ length: 8 }, async (_, coder) => {
-      const shared = new SharedArrayBuffer(2 * length);
-      const flag = new Int32Array(new SharedArrayBuffer(8));
-      const workerData = { file: addonFile, shared, flag, coder, rounds, length };
-      const worker = new Worker(text, { eval: true, workerData });
-      const exited = once(worker, 'exit');
-      const message = once(worker, 'message');
-      for (let round = 1; round <= rounds; round++) {
-        await told(flag, round);
-        const target = new Uint8Array(shared, length);
-        const wrong = target.findIndex((byte) => byte !== (round & 255));
-        assert.is(wrong, -1, `coder ${coder}, round ${round}`);
-        Atomics.store(flag, 1, round);
-        Atomics.notify(flag, 1);
-      }
-      const [mine] = await message;
-      assert.equal(await exited, [0]);
-      return mine;
-    }),
-  );
-  // Each thread counts from the start: what one opened is not seen by another.
-  assert.equal(numbers, Array(8).fill([0, 0]));
-});
+testAddon(
+  'streamed bytes are there when another thread is told so; eight threads at once',
+  async () => {
+    const { addonFile } = await import('./addon-file.js');
+    const length = 8_192;
+    const rounds = 200;
+    const numbers = await Promise.all(
+      Array.from({ length: 8 }, async (_, coder) => {
+        const shared = new SharedArrayBuffer(2 * length);
+        const flag = new Int32Array(new SharedArrayBuffer(8));
+        const workerData = { file: addonFile, shared, flag, coder, rounds, length };
+        const worker = new Worker(text, { eval: true, workerData });
+        const exited = once(worker, 'exit');
+        const message = once(worker, 'message');
+        for (let round = 1; round <= rounds; round++) {
+          await told(flag, round);
+          const target = new Uint8Array(shared, length);
+          const wrong = target.findIndex((byte) => byte !== (round & 255));
+          assert.is(wrong, -1, `coder ${coder}, round ${round}`);
+          Atomics.store(flag, 1, round);
+          Atomics.notify(flag, 1);
+        }
+        const [mine] = await message;
+        assert.equal(await exited, [0]);
+        return mine;
+      }),
+    );
+    // Each thread counts from the start: what one opened is not seen by another.
+    assert.equal(numbers, Array(8).fill([0, 0]));
+  },
+);
 
 /** Resolves when the flag shows the round, without a moment of blocking. */
 async function told(flag: Int32Array, round: number): Promise<void> {

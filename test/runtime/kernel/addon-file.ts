@@ -8,6 +8,6 @@ export const root = fileURLToPath(new URL('../../../..', import.meta.url));
 
 const paths = ['build/Release', `prebuilds/${process.platform}-${process.arch}`];
 
-/** The addon of this checkout, or null (no compiler): the tests then cover the tiers there are. */
+/** The addon of this checkout, or null where no compiler has built one. */
 export const addonFile: string | null =
   paths.map((path) => join(root, path, 'themis.node')).find((path) => existsSync(path)) ?? null;

@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { testAddon } from '../../fixtures/addon.js';
 import { addonFile } from './addon-file.js';
 
 /** Codes 1 MiB at a time, and prints at which call a trial began, ended, or a result changed. */
@@ -40,7 +41,7 @@ const program = `
   });
 `;
 
-(addonFile === null ? test.skip : test)('one trial, in another thread, changes no result', () => {
+testAddon('one trial, in another thread, changes no result', () => {
   const output = execFileSync(process.execPath, ['-e', program, addonFile ?? '']);
   assert.is(output.toString().trim(), 'began 64, ended 80');
 });

@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { addonFile, root } from './addon-file.js';
 
@@ -69,12 +70,11 @@ for (const [name, program] of Object.entries(silent)) {
   test(`no warning: ${name}`, () => assert.equal(warningsOf(program), []));
 }
 
-test('no warning: the addon is there', () => {
-  if (addonFile === null) return console.log('skip: no warning with the addon: needs the addon');
+testAddon('no warning: the addon is there', () => {
   const installed = installation();
   const prebuilds = join(installed, 'prebuilds', `${process.platform}-${process.arch}`);
   mkdirSync(prebuilds, { recursive: true });
-  cpSync(addonFile, join(prebuilds, 'themis.node'));
+  cpSync(addonFile ?? '', join(prebuilds, 'themis.node'));
   assert.equal(warningsOf("await use(await open('a'));", installed), []);
 });
 

@@ -11,10 +11,15 @@ import { addonBytesMin, addonKernel, isAddon } from '../../../src/runtime/kernel
 import { loadKernel, portableKernel } from '../../../src/runtime/kernel/index.js';
 import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
 import { kernelContract, sampleBytes } from '../../contract/kernel.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { nativeAddon } from './addon-coders.js';
 
 const { tiers } = loadKernel();
 process.stdout.write(`kernel tiers tested here: ${tiers.join(', ')}\n`);
+
+testAddon('the contract covers the tiers of the addon', () =>
+  assert.ok(tiers.includes('addon/scalar')),
+);
 
 for (const tier of tiers.filter((name) => name.startsWith('addon/'))) {
   kernelContract(test, loadKernel({ force: tier }).kernel);
@@ -105,7 +110,7 @@ test('isAddon accepts the addon and nothing that merely resembles it', () => {
   }
 });
 
-test('eight threads load the kernel at once and agree with the oracle', async () => {
+testAddon('eight threads load the kernel at once and agree with the oracle', async () => {
   const bytes = sampleBytes(20_000, true);
   const sumWith = (kernel: typeof naiveKernel, rounds: number): number => {
     const ranges = Uint32Array.from({ length: 200 }, (_, i) => (i % 2 === 0 ? i * 10 : 90 + i));

@@ -5,7 +5,9 @@ import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { hasAddon, testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { testIf } from '../../runner/skip.js';
 import { addonFile, root } from './addon-file.js';
 
 interface Outcome {
@@ -35,7 +37,7 @@ function buildWithoutTools(
 }
 
 /** These tests link folders, and expect the tools of Unix to be missed. */
-const onUnix = process.platform === 'win32' ? test.skip : test;
+const onUnix = testIf(process.platform !== 'win32', 'Unix');
 
 onUnix('without a compiler one line says so, and the installation goes on', () => {
   const folder = temporaryFolder();
@@ -76,9 +78,8 @@ for (const [builder, tools] of [
   });
 }
 
-test('an addon newer than its sources is packed and not built again', () => {
-  if (addonFile === null) return assert.not(existsSync(join(root, 'build/Release/themis.node')));
-  const built = addonFile;
+testAddon('an addon newer than its sources is packed and not built again', () => {
+  const built = addonFile ?? '';
   const folder = temporaryFolder();
   cpSync(join(root, 'native'), join(folder, 'native'), {
     recursive: true,
@@ -131,7 +132,7 @@ onUnix(
 );
 
 // `npm pack` refuses other functions, and takes too long for a test.
-const onLinux = addonFile !== null && process.platform === 'linux' ? test : test.skip;
+const onLinux = testIf(hasAddon && process.platform === 'linux', 'the addon and Linux');
 onLinux('the addon calls only functions that a packed one may call', async () => {
   const { importsOf, unportable } = await import(join(root, 'native/portable.mjs'));
   const called = (importsOf(addonFile) as string[]).map((name) =>

@@ -8,9 +8,14 @@ import { seededRandom } from '../../../src/runtime/io/index.js';
 import { Coder, loadCodingKernel, Slab } from '../../../src/runtime/kernel/index.js';
 import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
 import { codingContract } from '../../contract/coding.js';
+import { testAddon } from '../../fixtures/addon.js';
 
 const tiers = [...new Set([...loadCodingKernel().tiers, 'wasm'])];
 process.stdout.write(`coding tiers tested here: ${tiers.join(', ')}\n`);
+
+testAddon('the contract covers the coders of the addon', () =>
+  assert.ok(tiers.includes('addon/scalar')),
+);
 
 for (const tier of tiers) codingContract(test, loadCodingKernel({ force: tier }).kernel);
 

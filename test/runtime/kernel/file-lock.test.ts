@@ -2,17 +2,19 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { loadFileLock } from '../../../src/runtime/kernel/load-calls.js';
-import { addonFile } from './addon-file.js';
+import { hasAddon, testAddon } from '../../fixtures/addon.js';
+import { testIf } from '../../runner/skip.js';
 
-test('the addon locks files on Linux, unless a kernel is forced that leaves it alone', () => {
-  const isThere = addonFile !== null && process.platform === 'linux';
+testAddon('the addon locks files on Linux, unless a kernel is forced that leaves it alone', () => {
+  const isThere = process.platform === 'linux';
   for (const force of [undefined, 'addon']) assert.is(loadFileLock(force) !== null, isThere);
   for (const force of ['portable', 'naive']) assert.is(loadFileLock(force), null);
 });
 
-test('arguments that are none are refused', () => {
-  const lock = loadFileLock(undefined) as ((...args: unknown[]) => number) | null;
-  if (lock === null) return;
+const onLinux = testIf(hasAddon && process.platform === 'linux', 'the addon and Linux');
+
+onLinux('arguments that are none are refused', () => {
+  const lock = loadFileLock(undefined) as (...args: unknown[]) => number;
   for (const args of [[], [-1, true], [1.5, true], ['1', true], [1, 'yes'], [2 ** 40, true]]) {
     assert.throws(() => lock(...args), /fileLock takes/);
   }

@@ -5,12 +5,11 @@ import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
 import { loadFileSystem } from '../../../src/runtime/kernel/load-calls.js';
 import { withSmallDisk } from '../../crash/small-disk.js';
-import { addonFile } from './addon-file.js';
+import { testAddon } from '../../fixtures/addon.js';
 
 const name = 'a subvolume has the space that its quota leaves';
 
-test(name, async () => {
-  if (addonFile === null) return;
+testAddon(name, async () => {
   const isDone = await withSmallDisk('quota', 100, async (limited) => {
     const files = loadFileSystem(undefined);
     const { freeBytes, totalBytes } = files.space(limited);

@@ -31,7 +31,9 @@ import {
   sealFragment,
 } from '../../../src/storage/device/fragment.js';
 import { FragmentReader } from '../../../src/storage/device/index.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { testIf } from '../../runner/skip.js';
 import { addonFile } from './addon-file.js';
 
 const clusterId = new Uint8Array(16).fill(5);
@@ -44,8 +46,8 @@ function loaded(): FragmentReads | null {
   return fragmentReads(addon, `addon/${tier?.name}`, `addon/${coder?.name}`);
 }
 
-/** Without an addon, or on a system that has no vectored reads, there is nothing to test. */
 const reads = loaded();
+const testReads = testIf(reads !== null, 'the addon and vectored reads');
 
 function fieldsOf(change: Partial<FragmentFields> = {}): FragmentFields {
   const name = { blob: 2 ** 40 + 3, stripe: 7, number: 1 };
@@ -101,8 +103,7 @@ async function withVolume(
   bytes: Uint8Array,
   body: (addon: FragmentReads, volume: number, file: string) => Promise<void>,
 ): Promise<void> {
-  if (reads === null) return;
-  const addon = reads;
+  const addon = must(reads, 'the reads of the addon');
   const folder = temporaryFolder();
   const file = path.join(folder, 'volume');
   fs.writeFileSync(file, bytes);
@@ -111,7 +112,7 @@ async function withVolume(
   addon.close(volume);
 }
 
-test('fragments of all lengths are read to where they belong', async () => {
+testReads('fragments of all lengths are read to where they belong', async () => {
   const shapes = [
     { bytes: 1 },
     { bytes: 64 },
@@ -147,7 +148,7 @@ test('fragments of all lengths are read to where they belong', async () => {
   });
 });
 
-test('what the system has to fetch from the disk is read as well', async () => {
+testReads('what the system has to fetch from the disk is read as well', async () => {
   const parts = [0, 1, 2].map((stripe) => {
     const fields = fieldsOf({ stripe, bytes: 200_000 });
     const data = dataOf(fields.bytes, stripe);
@@ -171,7 +172,7 @@ test('what the system has to fetch from the disk is read as well', async () => {
   });
 });
 
-test('a flipped bit anywhere is judged as src/storage/device judges it', async () => {
+testReads('a flipped bit anywhere is judged as src/storage/device judges it', async () => {
   const fields = fieldsOf({ bytes: 130_000, blockBytes: 65_536 });
   const { bytes, digest } = sealed(fields, dataOf(fields.bytes, 1));
   const { fileSystem } = { fileSystem: nodeFileSystem() };
@@ -197,7 +198,7 @@ test('a flipped bit anywhere is judged as src/storage/device judges it', async (
   });
 });
 
-test('a sound fragment that is another one is not taken for it', async () => {
+testReads('a sound fragment that is another one is not taken for it', async () => {
   const fields = fieldsOf();
   const { bytes, digest } = sealed(fields, dataOf(fields.bytes, 1));
   await withVolume(bytes, async (addon, volume) => {
@@ -227,7 +228,7 @@ test('a sound fragment that is another one is not taken for it', async () => {
   });
 });
 
-test('a file that is not there fails its rows alone, and is looked for again', async () => {
+testReads('a file that is not there fails its rows alone, and is looked for again', async () => {
   const fields = fieldsOf();
   const { bytes, digest } = sealed(fields, dataOf(fields.bytes, 1));
   await withVolume(bytes, async (addon, volume, file) => {
@@ -244,7 +245,7 @@ test('a file that is not there fails its rows alone, and is looked for again', a
   });
 });
 
-test('lost data is computed from what is read, for every loss', async () => {
+testReads('lost data is computed from what is read, for every loss', async () => {
   const shape = { data: 4, parity: 2 };
   const bytes = 65_600;
   const slab = Slab.allocate(6 * bytes);
@@ -281,7 +282,7 @@ test('lost data is computed from what is read, for every loss', async () => {
   slab.close();
 });
 
-test('calls that make no sense are refused', async () => {
+testReads('calls that make no sense are refused', async () => {
   const fields = fieldsOf();
   const { bytes, digest } = sealed(fields, dataOf(fields.bytes, 1));
   await withVolume(bytes, async (addon, volume) => {
@@ -313,9 +314,8 @@ test('calls that make no sense are refused', async () => {
   });
 });
 
-test('only the best tiers of the addon read', () => {
-  if (addonFile === null) return;
-  const addon = must(findAddon(addonFile).addon, 'the addon of this checkout');
+testAddon('only the best tiers of the addon read', () => {
+  const addon = must(findAddon(addonFile ?? undefined).addon, 'the addon of this checkout');
   const best = [addon.kernels[0]?.name, addon.coders[0]?.name].map((name) => `addon/${name}`);
   assert.is(fragmentReads(addon, 'portable', must(best[1], 'a coder')), null);
   assert.is(fragmentReads(addon, must(best[0], 'a tier'), 'wasm'), null);

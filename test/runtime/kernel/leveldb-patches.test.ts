@@ -15,7 +15,9 @@ import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { testIf } from '../../runner/skip.js';
 import { addonFile, root } from './addon-file.js';
 
 const { applyHunks, parseDiff } = await import(
@@ -97,8 +99,7 @@ test('a source that differs from its pin fails the build', () => {
   assert.match(stderr, 'options.cc is not the file that native/leveldb/sources.sha256 pins');
 });
 
-const withAddon = addonFile === null ? test.skip : test;
-withAddon('a changed patch is applied again; a mismatch fails and leaves no addon', () => {
+testAddon('a changed patch is applied again; a mismatch fails and leaves no addon', () => {
   const folder = checkout();
   const addon = join(folder, 'build/Release/themis.node');
   writeFileSync(join(folder, lastPatch), stalePatch);
@@ -120,7 +121,7 @@ test('without the sources of classic-level there is nothing to include', () => {
   assert.equal([status, stdout.trim()], [0, '']);
 });
 
-const withGit = spawnSync('git', ['--version']).status === 0 ? test : test.skip;
+const withGit = testIf(spawnSync('git', ['--version']).status === 0, 'git');
 withGit('saved edits become a patch that gives the same sources', () => {
   const folder = checkout();
   const tool = (verb: string) =>

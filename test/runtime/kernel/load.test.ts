@@ -15,6 +15,7 @@ import {
   loadKernel,
 } from '../../../src/runtime/kernel/index.js';
 import type { LoadOptions } from '../../../src/runtime/kernel/selection.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { addonFile } from './addon-file.js';
 import { fakeAddon } from './fake-addon.js';
@@ -155,17 +156,19 @@ test('an installation with a corrupt addon falls back to portable and says why',
   assert.match(reason, 'does not load');
 });
 
-test('the prebuild is used where nothing was built, and past a broken build, loudly', async () => {
-  if (addonFile === null) return assert.is(best, 'portable'); // Nothing to put there.
-  const folder = temporaryFolder();
-  put(folder, `prebuilds/${process.platform}-${process.arch}`, null);
-  const load = await install(folder);
-  assert.is(load().kernel.name, best);
-  assert.not.match(load().reason, 'does not exist');
-  put(folder, 'build/Release', 'not a library');
-  const { kernel, reason } = load();
-  assert.is(kernel.name, best);
-  assert.match(reason, 'does not load');
-});
+testAddon(
+  'the prebuild is used where nothing was built, and past a broken build, loudly',
+  async () => {
+    const folder = temporaryFolder();
+    put(folder, `prebuilds/${process.platform}-${process.arch}`, null);
+    const load = await install(folder);
+    assert.is(load().kernel.name, best);
+    assert.not.match(load().reason, 'does not exist');
+    put(folder, 'build/Release', 'not a library');
+    const { kernel, reason } = load();
+    assert.is(kernel.name, best);
+    assert.match(reason, 'does not load');
+  },
+);
 
 test.run();

@@ -18,11 +18,11 @@ import {
   slotBytes,
   stripeLength,
 } from '../../../src/storage/blob/stripe-layout.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const { kernel } = loadKernel({ force: undefined });
 const portable = loadKernel({ force: 'portable' }).kernel;
-const withSnappy = kernel.snappy === undefined ? test.skip : test;
 
 function noise(length: number): Buffer {
   const bytes = Buffer.alloc(length);
@@ -55,7 +55,7 @@ async function assertReadable(db: Themis<string, Buffer>, key: string, value: Bu
   }
 }
 
-withSnappy(
+testAddon(
   'a value is read whole and in ranges: healthy, degraded, repaired, portably',
   async () => {
     const folder = temporaryFolder();
@@ -87,7 +87,7 @@ withSnappy(
   },
 );
 
-withSnappy('more reads at once than their memory holds all end', async () => {
+testAddon('more reads at once than their memory holds all end', async () => {
   const db = await openBytes(temporaryFolder());
   const value = text(4 * MiB);
   await db.put('a', value);
@@ -104,7 +104,7 @@ test('compression: false stores the bytes as they are', async () => {
   await db.close();
 });
 
-withSnappy('of noise only a sample of each frame is compressed, and the slot stays', () => {
+testAddon('of noise only a sample of each frame is compressed, and the slot stays', () => {
   const stripe = { data: 3, parity: 1, offset: 0, length: MiB + 5 };
   const slab = new Uint8Array(slotBytes(stripe, stripe.length));
   fillSlot(slab, 0, stripe, noise(stripe.length));
@@ -120,7 +120,7 @@ withSnappy('of noise only a sample of each frame is compressed, and the slot sta
   assert.ok(before.equals(slab));
 });
 
-withSnappy('a block that is cut or has another length is refused by both kernels', () => {
+testAddon('a block that is cut or has another length is refused by both kernels', () => {
   const block = kernel.snappy?.compress(text(10_000)) as Buffer;
   for (const one of [kernel, portable]) {
     for (const [stored, length] of [

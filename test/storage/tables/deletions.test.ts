@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { nodeFileSystem } from '../../../src/runtime/io/index.js';
 import { type KeyValueStore, levelStores } from '../../../src/storage/state/index.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 
@@ -58,7 +59,7 @@ const deletions = {
 };
 for (const [name, keys] of Object.entries(deletions)) {
   for (const isReopened of [false, true]) {
-    test(`a pass frees ${name}${isReopened ? ', after a reopen' : ''}`, async () => {
+    testAddon(`a pass frees ${name}${isReopened ? ', after a reopen' : ''}`, async () => {
       const folder = `${temporaryFolder()}/state`;
       let store = await filled(folder);
       const before = await bytesOf(store);
@@ -73,7 +74,7 @@ for (const [name, keys] of Object.entries(deletions)) {
   }
 }
 
-test('sparse deletions rewrite no table', async () => {
+testAddon('sparse deletions rewrite no table', async () => {
   const folder = `${temporaryFolder()}/state`;
   const store = await filled(folder);
   const before = fs.readdirSync(folder);
@@ -85,7 +86,7 @@ test('sparse deletions rewrite no table', async () => {
   await store.close();
 });
 
-test('tombstones that a snapshot has kept in the last level go after its close', async () => {
+testAddon('tombstones that a snapshot has kept in the last level go after its close', async () => {
   const store = await filled(`${temporaryFolder()}/state`);
   const snapshot = store.snapshot();
   await write(store, span(0, keyCount));
@@ -99,7 +100,7 @@ test('tombstones that a snapshot has kept in the last level go after its close',
   await store.close();
 });
 
-test('steps between writes and flushes change no value', async () => {
+testAddon('steps between writes and flushes change no value', async () => {
   const change = fc.record({
     from: fc.nat(keyCount / 2),
     length: fc.integer({ min: 200, max: keyCount / 2 }),

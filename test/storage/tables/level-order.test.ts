@@ -19,6 +19,7 @@ import { type KeyValueStore, levelStores } from '../../../src/storage/state/inde
 import { answer } from '../../../src/storage/state/kv/query-memory.js';
 import { checkState, tableDeps, tablesIn } from '../../../src/storage/tables/index.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
+import { testAddon, testKernel } from '../../fixtures/addon.js';
 import { editOf, type Table, type Write, writeFolder } from './leveldb-folder-bytes.js';
 import { fragment } from './leveldb-log-bytes.js';
 
@@ -119,7 +120,7 @@ const steps = fc.array(
 );
 
 for (const [name, kernel] of Object.entries(bindings)) {
-  test(`${name}: reads give the newest version, wherever it lies`, async () => {
+  testKernel(kernel)(`${name}: reads give the newest version, wherever it lies`, async () => {
     const property = fc.asyncProperty(layouts, steps, async (layout, later) => {
       const { folder, model } = folderOf(layout);
       let store = await open(folder, kernel);
@@ -160,15 +161,18 @@ function splitTables(level: number, sequence: number): [Table, Table] {
 }
 
 for (const [name, kernel] of Object.entries(bindings)) {
-  test(`${name}: a key that is split over two tables outlasts the compaction of one`, async () => {
-    const folder = nextPath();
-    // With a table at level 2, LevelDB would widen the compaction to both.
-    const below = { level: 3, number: 80, writes: [{ key: 'a', sequence: 1, value: 'old' }] };
-    writeFolder(folder, [...splitTables(1, 3), below]);
-    const store = await open(folder, kernel);
-    await store.compact(Buffer.from('a'), Buffer.from('a'));
-    await compare(store, new Map([['a', 'a']])).finally(() => store.close());
-  });
+  testKernel(kernel)(
+    `${name}: a key that is split over two tables outlasts the compaction of one`,
+    async () => {
+      const folder = nextPath();
+      // With a table at level 2, LevelDB would widen the compaction to both.
+      const below = { level: 3, number: 80, writes: [{ key: 'a', sequence: 1, value: 'old' }] };
+      writeFolder(folder, [...splitTables(1, 3), below]);
+      const store = await open(folder, kernel);
+      await store.compact(Buffer.from('a'), Buffer.from('a'));
+      await compare(store, new Map([['a', 'a']])).finally(() => store.close());
+    },
+  );
 }
 
 /** The keys that a whole pass fixes, and its steps. */
@@ -198,7 +202,7 @@ function staleFolder(): string {
   return folder;
 }
 
-test('addon: a pass fixes the stale keys alone, and resumes after an open', async () => {
+testAddon('addon: a pass fixes the stale keys alone, and resumes after an open', async () => {
   const folder = staleFolder();
   let store = await open(folder, undefined);
   for (const _key of 'ab') assert.is((await store.tables?.checkOrder(1))?.fixed, null);
@@ -215,46 +219,55 @@ test('addon: a pass fixes the stale keys alone, and resumes after an open', asyn
   await store.close();
 });
 
-test('addon: a pass vouches for a folder and its links, until another program opens', async () => {
-  const [folder, linked] = [staleFolder(), nextPath()];
-  /** Whether a get ends at the first level: the table below is removed meanwhile. */
-  const isTrusted = async (where: string): Promise<boolean> => {
-    const store = await levelStores(nodeFileSystem()).open(where);
-    fs.renameSync(`${where}/000030.ldb`, `${where}/hidden`);
-    const outcome = await store.get(Buffer.from('a')).then(String, codeOf);
-    fs.renameSync(`${where}/hidden`, `${where}/000030.ldb`);
+testAddon(
+  'addon: a pass vouches for a folder and its links, until another program opens',
+  async () => {
+    const [folder, linked] = [staleFolder(), nextPath()];
+    /** Whether a get ends at the first level: the table below is removed meanwhile. */
+    const isTrusted = async (where: string): Promise<boolean> => {
+      const store = await levelStores(nodeFileSystem()).open(where);
+      fs.renameSync(`${where}/000030.ldb`, `${where}/hidden`);
+      const outcome = await store.get(Buffer.from('a')).then(String, codeOf);
+      fs.renameSync(`${where}/hidden`, `${where}/000030.ldb`);
+      await store.close();
+      return outcome === 'new';
+    };
+    assert.is(await isTrusted(folder), false);
+    const store = await open(folder, undefined);
+    await pass(store);
+    fs.mkdirSync(linked);
+    await store.tables?.link(linked, Buffer.from('a'));
+    fs.writeFileSync(`${linked}/CURRENT`, 'MANIFEST-000001\n');
     await store.close();
-    return outcome === 'new';
-  };
-  assert.is(await isTrusted(folder), false);
-  const store = await open(folder, undefined);
-  await pass(store);
-  fs.mkdirSync(linked);
-  await store.tables?.link(linked, Buffer.from('a'));
-  fs.writeFileSync(`${linked}/CURRENT`, 'MANIFEST-000001\n');
-  await store.close();
-  assert.equal([await isTrusted(folder), await isTrusted(linked)], [true, true]);
-  await (await levelStores(nodeFileSystem(), 'portable').open(folder)).close();
-  assert.is(await isTrusted(folder), false);
-});
-
-test('classic-level: the tables are searched once, and again after another program', async () => {
-  const folder = nextPath();
-  writeFolder(folder, splitTables(3, 2));
-  const isSearched = async (): Promise<boolean> => {
-    const files = new FaultyFileSystem(nodeFileSystem());
-    checkState(folder, tableDeps(files, 'portable'));
+    assert.equal([await isTrusted(folder), await isTrusted(linked)], [true, true]);
     await (await levelStores(nodeFileSystem(), 'portable').open(folder)).close();
-    const opens = files
-      .calls()
-      .filter((call) => call.operation === 'open' && /90\.ldb$/.test(call.path));
-    // The first is that of the checksums.
-    return opens.length > 1;
-  };
-  assert.equal([await isSearched(), await isSearched(), await isSearched()], [true, false, false]);
-  await (await levelStores(nodeFileSystem()).open(folder)).close();
-  assert.equal([await isSearched(), await isSearched()], [true, false]);
-});
+    assert.is(await isTrusted(folder), false);
+  },
+);
+
+testAddon(
+  'classic-level: the tables are searched once, and again after another program',
+  async () => {
+    const folder = nextPath();
+    writeFolder(folder, splitTables(3, 2));
+    const isSearched = async (): Promise<boolean> => {
+      const files = new FaultyFileSystem(nodeFileSystem());
+      checkState(folder, tableDeps(files, 'portable'));
+      await (await levelStores(nodeFileSystem(), 'portable').open(folder)).close();
+      const opens = files
+        .calls()
+        .filter((call) => call.operation === 'open' && /90\.ldb$/.test(call.path));
+      // The first is that of the checksums.
+      return opens.length > 1;
+    };
+    assert.equal(
+      [await isSearched(), await isSearched(), await isSearched()],
+      [true, false, false],
+    );
+    await (await levelStores(nodeFileSystem()).open(folder)).close();
+    assert.equal([await isSearched(), await isSearched()], [true, false]);
+  },
+);
 
 test('classic-level: a write in the log outranks a stale key of the tables', async () => {
   const folder = staleFolder();

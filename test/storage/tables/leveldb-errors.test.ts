@@ -6,7 +6,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must, type ThemisError } from '../../../src/runtime/base/index.js';
 import { nodeFileSystem, SystemError } from '../../../src/runtime/io/index.js';
-import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { openLevelStore } from '../../../src/storage/state/kv/key-value-store-leveldb.js';
 import {
   damageBehind,
@@ -14,6 +13,7 @@ import {
   openError,
   storeError,
 } from '../../../src/storage/tables/index.js';
+import { testKernel } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const folders = [
@@ -123,8 +123,8 @@ function replaceByFolder(path: string): void {
   mkdirSync(path);
 }
 
-for (const kernel of loadLevelCalls(undefined) === null ? ['portable'] : ['portable', 'addon']) {
-  test(`${kernel}: real failures have their file as a field`, async () => {
+for (const kernel of ['portable', 'addon']) {
+  testKernel(kernel)(`${kernel}: real failures have their file as a field`, async () => {
     assert.equal(await failureAfter(kernel, /\.ldb$/, unlinkSync), [corrupt, undefined]);
     assert.equal(await failureAfter(kernel, /^MANIFEST/, unlinkSync), [corrupt, 'ENOENT']);
     const [code] = await failureAfter(kernel, /^LOCK$/, replaceByFolder);

@@ -7,7 +7,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { hardLinks, nodeFileSystem } from '../../../src/runtime/io/index.js';
-import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { type KeyValueStore, openLevelStore } from '../../../src/storage/state/index.js';
 import {
   repairTable,
@@ -15,6 +14,7 @@ import {
   tableDeps,
   tableFiles,
 } from '../../../src/storage/tables/index.js';
+import { testAddon } from '../../fixtures/addon.js';
 import {
   changeFile,
   pageBytes,
@@ -26,13 +26,6 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const keyOf = (number: number): Buffer => Buffer.from(String(number).padStart(6, '0'));
 const values = Array.from({ length: 1_500 }, () => randomBytes(1_000));
-
-function testAddon(title: string, run: () => Promise<void>): void {
-  test(title, async () => {
-    if (loadLevelCalls(undefined) === null) console.log(`skip: ${title}: needs the addon`);
-    else await run();
-  });
-}
 
 /** A closed folder with one table of the first `count` values. */
 async function folderOf(count: number, kernel?: string) {

@@ -9,10 +9,10 @@ import { prepareFile } from '../../../src/storage/wal/preparation.js';
 import { logControlWords, logPhases, logWords } from '../../../src/storage/wal/ring.js';
 import { historyName } from '../../../src/storage/wal/segment-history.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { append, dir, folder, type NamedRecord, openLog, payloadOf } from './log-fixture.js';
 
 const { kernel } = loadKernel();
-const withSnappy = kernel.snappy === undefined ? test.skip : test;
 /** Two and a half frames. */
 const segmentBytes = 160 * KiB;
 const options = {
@@ -87,7 +87,7 @@ function withHistory(overrides = {}, payloadAt = payloadOf) {
   return { fs, writer, records: fill(writer, 1, 3, payloadAt) };
 }
 
-withSnappy('the history is compressed, and read with and without the addon', () => {
+testAddon('the history is compressed, and read with and without the addon', () => {
   const { fs, writer, records } = withHistory();
   compress(writer, fs);
   assert.equal(historyOf(fs), ['1 short', '2 short']);
@@ -96,7 +96,7 @@ withSnappy('the history is compressed, and read with and without the addon', () 
   }
 });
 
-withSnappy('it stays plain on request, without Snappy, and if it is incompressible', () => {
+testAddon('it stays plain on request, without Snappy, and if it is incompressible', () => {
   const random = seededRandom(1).stream('payloads');
   const noise = (_stream: number, _index: number, length: number) => {
     const payload = new Uint8Array(length);
@@ -111,7 +111,7 @@ withSnappy('it stays plain on request, without Snappy, and if it is incompressib
   }
 });
 
-withSnappy('compressed segments count with their plain size, also after a restart', () => {
+testAddon('compressed segments count with their plain size, also after a restart', () => {
   const { fs, writer } = withHistory();
   fill(writer, 4, 7);
   compress(writer, fs);
@@ -120,7 +120,7 @@ withSnappy('compressed segments count with their plain size, also after a restar
   assert.equal(historyOf(fs), ['4 short', '5 short', '6 short', '7 plain']);
 });
 
-withSnappy('a segment that is dropped while it is compressed does not return', () => {
+testAddon('a segment that is dropped while it is compressed does not return', () => {
   const { fs, writer } = withHistory();
   compress(writer, fs, () => {
     writer.dropHistory();
@@ -129,7 +129,7 @@ withSnappy('a segment that is dropped while it is compressed does not return', (
   assert.equal(historyOf(fs), []);
 });
 
-withSnappy('a flipped bit anywhere is refused or harmless', () => {
+testAddon('a flipped bit anywhere is refused or harmless', () => {
   const { fs, writer, records } = withHistory();
   compress(writer, fs);
   let refused = 0;
@@ -150,7 +150,7 @@ withSnappy('a flipped bit anywhere is refused or harmless', () => {
   assert.ok(refused > 0);
 });
 
-withSnappy('a power cut at any call keeps every record, and the next open no copy', () => {
+testAddon('a power cut at any call keeps every record, and the next open no copy', () => {
   const fs = folder();
   const random = seededRandom(2).stream('cuts');
   let check: ((call: number) => void) | null = null;
@@ -168,7 +168,7 @@ withSnappy('a power cut at any call keeps every record, and the next open no cop
   check(-1);
 });
 
-withSnappy('a failure of the other thread leaves the segment plain, and the log running', () => {
+testAddon('a failure of the other thread leaves the segment plain, and the log running', () => {
   const { fs, writer, records } = withHistory();
   const failing = new FaultyFileSystem(fs, {
     onCall: ({ operation }) => {
@@ -181,7 +181,7 @@ withSnappy('a failure of the other thread leaves the segment plain, and the log 
   assert.ok(areEqual(read(fs, writer.position), [...records, ...more]));
 });
 
-withSnappy('beside small batches it stays plain until a rest, also that of a later run', () => {
+testAddon('beside small batches it stays plain until a rest, also that of a later run', () => {
   const { fs, writer } = withHistory();
   assert.is(writer.lendPreparation(), null);
   writer.close();

@@ -3,9 +3,11 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
-import { loadDiscard, loadLevelCalls } from '../../../src/runtime/kernel/index.js';
+import { loadDiscard } from '../../../src/runtime/kernel/index.js';
 import { recordBytes, recordHeaderBytes, recordOffsets } from '../../../src/storage/wal/record.js';
 import { RingReader, RingWriter, unitsBetween } from '../../../src/storage/wal/ring.js';
+import { hasAddon } from '../../fixtures/addon.js';
+import { testIf } from '../../runner/skip.js';
 
 function writeLength(memory: Uint8Array, payloadAt: number, length: number, mark: number): void {
   const view = new DataView(memory.buffer);
@@ -92,7 +94,8 @@ test('records of the usual length stay in the window, and what is skipped is not
   assert.is(pass(200), 0, 'and they return to it');
 });
 
-test('the memory of a long record goes back to the system when it is released', () => {
+/** Returns the memory of the ring. */
+function releaseLongRecord(): Uint8Array {
   const memory = new Uint8Array(new SharedArrayBuffer(64 * MiB));
   const writer = new RingWriter(memory, MiB);
   writer.discard = loadDiscard(undefined);
@@ -103,9 +106,15 @@ test('the memory of a long record goes back to the system when it is released', 
   assert.ok(writer.bytes > 16 * MiB && memory[8 * MiB] === 1, 'not while it is in use');
   writer.release(writer.head);
   assert.is(writer.bytes, MiB / 2);
-  if (process.platform === 'linux' && loadLevelCalls(undefined) !== null) {
-    assert.is(memory[8 * MiB], 0);
-  }
+  return memory;
+}
+
+test('the ring shrinks when a long record is released', () => void releaseLongRecord());
+
+const onLinux = testIf(hasAddon && process.platform === 'linux', 'the addon and Linux');
+
+onLinux('the memory of a long record goes back to the system when it is released', () => {
+  assert.is(releaseLongRecord()[8 * MiB], 0);
 });
 
 test('positions keep their order across the end of 32 bits', () => {

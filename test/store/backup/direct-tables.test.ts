@@ -7,7 +7,7 @@ import { open, restore, storeOf, type Themis } from '../../../src/api/database/i
 import { backupPorts, openAnyStore } from '../../../src/api/database/open-any-store.js';
 import { codeOf, KiB, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
-import { loadKernel, loadLevelCalls } from '../../../src/runtime/kernel/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { earliestExpiries } from '../../../src/storage/state/apply/expiry-list.js';
 import { blobEntries, expiringStateFormat } from '../../../src/storage/state/index.js';
 import { guardedStore } from '../../../src/storage/state/kv/damaged-ranges.js';
@@ -17,10 +17,10 @@ import { readMeta } from '../../../src/storage/state/kv/state-meta.js';
 import { checkEntries } from '../../../src/store/backup/checked-entries.js';
 import { type BackupPorts, type BackupProgress, backUp } from '../../../src/store/backup/index.js';
 import { dataRange } from '../../../src/store/backup/restore-source.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 
-const withAddon = loadLevelCalls(undefined) === null ? test.skip : test;
 const { kernel } = loadKernel({});
 const root = temporaryFolder();
 const hex = { keyEncoding: 'hex' } as const;
@@ -164,7 +164,7 @@ test('a restore that is aborted in each phase is no store, and goes on', async (
   await db.close();
 });
 
-withAddon('a check counts each entry once, at whichever step its state breaks', async () => {
+testAddon('a check counts each entry once, at whichever step its state breaks', async () => {
   const count = 6_000;
   const db = await filled(count);
   const store = storeOf(db);
@@ -190,7 +190,7 @@ withAddon('a check counts each entry once, at whichever step its state breaks', 
   await db.close();
 });
 
-withAddon('a restored store is rebuilt whole or not at all', async () => {
+testAddon('a restored store is rebuilt whole or not at all', async () => {
   const db = await filled(100);
   const [backup, restored] = [folder(), folder()];
   await db.backup(backup);
@@ -204,7 +204,7 @@ withAddon('a restored store is rebuilt whole or not at all', async () => {
   await db.close();
 });
 
-withAddon('all small values go to the tables, and no deleted one', async () => {
+testAddon('all small values go to the tables, and no deleted one', async () => {
   const db = await filled(100);
   const random = seededRandom(1).stream('secret');
   // It does not compress.
@@ -227,7 +227,7 @@ withAddon('all small values go to the tables, and no deleted one', async () => {
   await db.close();
 });
 
-withAddon('a byte that changes on its way to a table fails the copy', async () => {
+testAddon('a byte that changes on its way to a table fails the copy', async () => {
   const db = await filled(4);
   const offsets: Record<string, (entries: Buffer) => number> = {
     key: (entries) => entries.indexOf('k3') + 1,
@@ -246,7 +246,7 @@ withAddon('a byte that changes on its way to a table fails the copy', async () =
   await db.close();
 });
 
-withAddon('tables leave the space that the states on their disk need', async () => {
+testAddon('tables leave the space that the states on their disk need', async () => {
   const db = await filled(4);
   const real = backupPorts().fileSystem;
   const fileSystem = { ...real, space: (at: string) => ({ ...real.space(at), freeBytes: MiB }) };
@@ -254,7 +254,7 @@ withAddon('tables leave the space that the states on their disk need', async () 
   await db.close();
 });
 
-withAddon('a source with a wrong record in a sound block is refused before any write', async () => {
+testAddon('a source with a wrong record in a sound block is refused before any write', async () => {
   const db = await filled(4);
   const [backup, restored] = [folder(), folder()];
   await db.backup(backup);

@@ -13,17 +13,16 @@ import {
   type ThemisOptions,
 } from '../../../src/index.js';
 import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
-import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { openArchive, rehearse } from '../../../src/store/backup/index.js';
 import { Omissions } from '../../../src/store/backup/omissions.js';
 import { keyAt, load, valueAt } from '../../crash/large-state.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { changeFile, tablesOf, wreckTable } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
 import { Stepped, stateAt } from './archive/archived.js';
 
-const withAddon = loadLevelCalls(undefined) === null ? test.skip : test;
 const records = 3_000;
 const small = { segmentBytes: MiB, snapshotLogBytes: MiB, cacheBytes: MiB } as const;
 const env = { THEMIS_SEGMENT_BYTES: `${small.segmentBytes}` };
@@ -124,7 +123,7 @@ async function assertNewFolder(db: Themis, root: string, earlier: string): Promi
   assert.equal((await numbersIn(earlier)).size, records, 'the last copy stays');
 }
 
-withAddon('a store that was damaged while it was closed', async () => {
+testAddon('a store that was damaged while it was closed', async () => {
   const { root, location, earlier } = await soundStore({});
   wreck(location);
   const first = await open(location, small);
@@ -147,7 +146,7 @@ withAddon('a store that was damaged while it was closed', async () => {
   assert.match(err, /^note: The backup lacks keys that its store had lost: from "key-/m);
 });
 
-withAddon('after accept-loss the archive gets a new base, and stays sound', async () => {
+testAddon('after accept-loss the archive gets a new base, and stays sound', async () => {
   const { root, location } = await soundStore({});
   const archive = join(root, 'archive');
   const before = await Stepped.open(location, { archive }, small);
@@ -172,7 +171,7 @@ withAddon('after accept-loss the archive gets a new base, and stays sound', asyn
   assert.equal(Object.keys(await stateAt(archive, before.time.nowMs)).length, records);
 });
 
-withAddon('a store that finds the damage while it runs', async () => {
+testAddon('a store that finds the damage while it runs', async () => {
   const { root, location, earlier } = await soundStore({});
   const db = await open(location, small);
   wreck(location);
@@ -203,7 +202,7 @@ function assertOneShard(db: Themis, missing: readonly number[]): void {
   assert.ok(span > missing.length, 'the range has keys of the other shard');
 }
 
-withAddon('the other shards keep their keys within the range', () =>
+testAddon('the other shards keep their keys within the range', () =>
   withLostShard(async (db, root, earlier) => {
     const missing = await assertBackups(db, root, earlier);
     assertOneShard(db, missing);
@@ -222,7 +221,7 @@ withAddon('the other shards keep their keys within the range', () =>
   }),
 );
 
-withAddon('a command skips the range of a store that another process has open', () =>
+testAddon('a command skips the range of a store that another process has open', () =>
   withLostShard(async (db, root) => {
     const command = ['backup', join(root, 'backup'), '--dir', db.location];
     assert.match((await runCli(command, { cwd: root, env })).err, /With --skip-lost, such ranges/);
@@ -254,7 +253,7 @@ const erasedForms = [
 ] as const;
 
 for (const [form, options, shard, where] of erasedForms) {
-  withAddon(
+  testAddon(
     `${form}: after accept-loss an erasure succeeds, and the earlier backup stays`,
     async () => {
       const { root, location, earlier } = await soundStore(options);

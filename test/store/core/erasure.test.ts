@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { open, type Themis, type ThemisError } from '../../../src/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
 import { identityName } from '../../../src/storage/device/device-identity.js';
+import { testKernel } from '../../fixtures/addon.js';
 import { filesWith, markedValue, newMark } from '../../fixtures/stored-bytes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
@@ -33,7 +34,7 @@ function causesOf(db: Themis<string, Buffer>): Promise<unknown> {
 for (const kernel of [undefined, 'portable'] as const) {
   const form = kernel ?? 'default';
 
-  test(`${form}: values that were replaced within the first memtable`, async () => {
+  testKernel(kernel)(`${form}: values that were replaced within the first memtable`, async () => {
     const { db, traces, leaving } = await opened(kernel);
     await db.put('key', leaving());
     await db.put('key', Buffer.from('stays'));
@@ -43,7 +44,7 @@ for (const kernel of [undefined, 'portable'] as const) {
     await db.close();
   });
 
-  test(`${form}: values that a compaction has kept for an iterator`, async () => {
+  testKernel(kernel)(`${form}: values that a compaction has kept for an iterator`, async () => {
     useTinyTables();
     const { db, folder, traces, leaving } = await opened(kernel);
     await fill(db, leaving);

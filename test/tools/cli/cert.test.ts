@@ -10,6 +10,7 @@ import { readWholeFile } from '../../../src/tools/cli/common/read-file.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { blocksOf, pages } from '../../manual/pages.js';
 import { byOpenssl, caExtensions, hasOpenssl, openssl } from '../../network/security/openssl.js';
+import { testIf } from '../../runner/skip.js';
 import { Machine } from './in-process.js';
 import { runCli } from './spawn-cli.js';
 
@@ -133,7 +134,7 @@ test('a revoked certificate cannot be used, whichever way it was named', async (
   }
 });
 
-(hasOpenssl ? test : test.skip)('a negative serial number is revoked by fingerprint', async () => {
+testIf(hasOpenssl, 'openssl')('a negative serial number is revoked by fingerprint', async () => {
   const machine = await machineWithCerts();
   const flags = ['-set_serial', '-5'];
   const { certificate } = byOpenssl({ name: 'odd', extensions: caExtensions, flags });
@@ -206,23 +207,20 @@ test('keys on a real disk are their owner’s alone', async () => {
   }
 });
 
-(hasOpenssl ? test : test.skip)(
-  'the manual’s commands for openssl make a valid folder',
-  async () => {
-    const manual = fileURLToPath(new URL('../../../../docs/SECURITY.md', import.meta.url));
-    const [, script = ''] =
-      /```sh\n(openssl req[\s\S]*?)```/.exec(fs.readFileSync(manual, 'utf8')) ?? [];
-    assert.ok(script.includes('urn:themis:node:shop:1'));
-    const folder = temporaryFolder();
-    const { status, stderr } = spawnSync('sh', ['-ec', script], { cwd: folder, encoding: 'utf8' });
-    assert.is(status, 0, stderr);
-    const { exit, out } = await runCli(['cert', 'show', '--certs', '.'], { cwd: folder });
-    assert.is(exit, 0, out);
-    assert.match(out, 'node 1 of shop');
-  },
-);
+testIf(hasOpenssl, 'openssl')('the manual’s commands for openssl make a valid folder', async () => {
+  const manual = fileURLToPath(new URL('../../../../docs/SECURITY.md', import.meta.url));
+  const [, script = ''] =
+    /```sh\n(openssl req[\s\S]*?)```/.exec(fs.readFileSync(manual, 'utf8')) ?? [];
+  assert.ok(script.includes('urn:themis:node:shop:1'));
+  const folder = temporaryFolder();
+  const { status, stderr } = spawnSync('sh', ['-ec', script], { cwd: folder, encoding: 'utf8' });
+  assert.is(status, 0, stderr);
+  const { exit, out } = await runCli(['cert', 'show', '--certs', '.'], { cwd: folder });
+  assert.is(exit, 0, out);
+  assert.match(out, 'node 1 of shop');
+});
 
-(hasOpenssl ? test : test.skip)('the manual’s recipe for CRLs lifts no revocation', () => {
+testIf(hasOpenssl, 'openssl')('the manual’s recipe for CRLs lifts no revocation', () => {
   const blocks = blocksOf(pages.get('docs/SECURITY.md') ?? '', 'sh');
   const script = blocks.find((block) => block.includes('ca.crl')) ?? '';
   const { certificate, key } = byOpenssl({ name: 'ca', extensions: caExtensions });

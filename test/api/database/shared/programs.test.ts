@@ -10,6 +10,7 @@ import { open } from '../../../../src/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { testIf } from '../../../runner/skip.js';
 
 const options = { shared: true, segmentBytes: 1 << 20, computeThreads: 1 };
 const shipped = new URL('../../../fixtures/shipped.js', import.meta.url);
@@ -85,8 +86,8 @@ test('an owner with an open transaction is not idle', async () => {
   assert.is(runs, 1);
 });
 
-(process.geteuid?.() === 0 ? test : test.skip)(
-  'another user calls the owner, and never becomes it (needs root)',
+testIf(process.geteuid?.() === 0, 'root')(
+  'another user calls the owner, and never becomes it',
   async () => {
     const folder = temporaryFolder();
     const service = await open(folder, options);

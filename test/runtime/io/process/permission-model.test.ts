@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { open } from '../../../fixtures/shipped.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { repository } from '../../../runner/execute.js';
+import { testIf } from '../../../runner/skip.js';
 
 const isStable = process.allowedNodeEnvironmentFlags.has('--permission');
 const model = [isStable ? '--permission' : '--experimental-permission', '--no-warnings'];
@@ -25,7 +26,10 @@ function resultOf(call: string, folder: string, allowed = everything): string {
 }
 
 const trial = "fs.fdatasyncSync(fs.openSync(folder + '/file', 'w'))";
-const testRefusal = resultOf(trial, temporaryFolder()) === 'works' ? test.skip : test;
+const testRefusal = testIf(
+  resultOf(trial, temporaryFolder()) !== 'works',
+  'a Node.js that refuses syncs',
+);
 
 for (const call of [
   'themis.open(folder)',

@@ -17,7 +17,10 @@ import { type KeyValueStore, levelStores } from '../../../../src/storage/state/i
 import { repairLevelDb } from '../../../../src/storage/tables/leveldb-audit.js';
 import { keyValueStoreContract, powerCutContract } from '../../../contract/key-value-store.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
+import { testAddon, testKernel } from '../../../fixtures/addon.js';
 import { tablesOf, wreckTable } from '../../../fixtures/table-damage.js';
+import { testIf } from '../../../runner/skip.js';
+import { addonFile } from '../../../runtime/kernel/addon-file.js';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-leveldb-'));
 const addonStore = new URL(
@@ -31,10 +34,13 @@ const nextPath = (): string => path.join(root, `store-${folders++}`);
 /** The forced kernel, which decides about LevelDB, too. */
 const bindings = { addon: undefined, 'classic-level': 'portable' } as const;
 
-test('the addon has LevelDB, unless a kernel is forced that leaves it alone', () => {
-  assert.ok(loadLevelCalls(bindings.addon) !== null, 'run `node native/build.mjs`');
-  assert.is(loadLevelCalls(bindings['classic-level']), null);
-});
+testIf(addonFile !== null, 'the addon')(
+  'the addon has LevelDB, unless a kernel is forced that leaves it alone',
+  () => {
+    assert.ok(loadLevelCalls('addon') !== null);
+    assert.is(loadLevelCalls(bindings['classic-level']), null);
+  },
+);
 
 /** Number of tables after many gets that each look into both of two tables. */
 async function tablesAfterGets(kernel: string | undefined): Promise<number> {
@@ -59,10 +65,13 @@ async function tablesAfterGets(kernel: string | undefined): Promise<number> {
   return fs.readdirSync(place).filter((name) => name.endsWith('.ldb')).length;
 }
 
-test('gets through the addon start no compaction, where those of classic-level do', async () => {
-  assert.is(await tablesAfterGets(bindings['classic-level']), 1);
-  assert.is(await tablesAfterGets(bindings.addon), 2);
-});
+testAddon(
+  'gets through the addon start no compaction, where those of classic-level do',
+  async () => {
+    assert.is(await tablesAfterGets(bindings['classic-level']), 1);
+    assert.is(await tablesAfterGets(bindings.addon), 2);
+  },
+);
 
 test('classic-level is pinned, because the addon patches its sources', () => {
   const read = (file: string) =>
@@ -73,10 +82,11 @@ test('classic-level is pinned, because the addon patches its sources', () => {
 
 for (const [name, kernel] of Object.entries(bindings)) {
   const stores = levelStores(nodeFileSystem(), kernel);
+  const testBinding = testKernel(kernel);
 
-  keyValueStoreContract(test, name, () => ({ stores, path: nextPath }));
+  keyValueStoreContract(testBinding, name, () => ({ stores, path: nextPath }));
 
-  powerCutContract(test, name, 12, () => {
+  powerCutContract(testBinding, name, 12, () => {
     /** Bytes of each log that a sync made durable. */
     const durable = new Map<string, number>();
     const files = new FaultyFileSystem(nodeFileSystem(), {
@@ -103,68 +113,77 @@ for (const [name, kernel] of Object.entries(bindings)) {
     };
   });
 
-  test(`${name}: a write that fails ends the handle for writes, and reads go on`, async () => {
-    const place = nextPath();
-    const store = await stores.open(place);
-    const put = async (bytes: number): Promise<string | undefined> => {
-      const batch = store.batch();
-      batch.put(Buffer.from('key'), Buffer.alloc(bytes, 1));
-      return store.write(batch, { sync: false }).then(() => undefined, codeOf);
-    };
-    assert.is(await put(9 * MiB), undefined);
-    // LevelDB cannot create its next log.
-    fs.renameSync(place, `${place}-moved`);
-    assert.is(await put(1), 'THEMIS_IO');
-    fs.renameSync(`${place}-moved`, place);
-    assert.is(await put(1), 'THEMIS_IO');
-    assert.is(store.getSync(Buffer.from('key'))?.length, 9 * MiB);
-    await store.close();
-  });
+  testBinding(
+    `${name}: a write that fails ends the handle for writes, and reads go on`,
+    async () => {
+      const place = nextPath();
+      const store = await stores.open(place);
+      const put = async (bytes: number): Promise<string | undefined> => {
+        const batch = store.batch();
+        batch.put(Buffer.from('key'), Buffer.alloc(bytes, 1));
+        return store.write(batch, { sync: false }).then(() => undefined, codeOf);
+      };
+      assert.is(await put(9 * MiB), undefined);
+      // LevelDB cannot create its next log.
+      fs.renameSync(place, `${place}-moved`);
+      assert.is(await put(1), 'THEMIS_IO');
+      fs.renameSync(`${place}-moved`, place);
+      assert.is(await put(1), 'THEMIS_IO');
+      assert.is(store.getSync(Buffer.from('key'))?.length, 9 * MiB);
+      await store.close();
+    },
+  );
 
-  test(`${name}: a folder that LevelDB cannot open is reported as a state to rebuild`, async () => {
-    const place = nextPath();
-    const store = await stores.open(place);
-    await store.close();
-    fs.writeFileSync(path.join(place, 'CURRENT'), 'MANIFEST-999999\n');
-    try {
-      await stores.open(place);
-      assert.unreachable('a broken folder was opened');
-    } catch (error) {
-      assert.ok(isThemisError(error, 'THEMIS_STATE_CORRUPT'), String(error));
-      assert.match(String(error), place);
-    }
-  });
+  testBinding(
+    `${name}: a folder that LevelDB cannot open is reported as a state to rebuild`,
+    async () => {
+      const place = nextPath();
+      const store = await stores.open(place);
+      await store.close();
+      fs.writeFileSync(path.join(place, 'CURRENT'), 'MANIFEST-999999\n');
+      try {
+        await stores.open(place);
+        assert.unreachable('a broken folder was opened');
+      } catch (error) {
+        assert.ok(isThemisError(error, 'THEMIS_STATE_CORRUPT'), String(error));
+        assert.match(String(error), place);
+      }
+    },
+  );
 
-  test(`${name}: a synced write syncs every log that LevelDB has, and the folder`, async () => {
-    const place = nextPath();
-    const files = new FaultyFileSystem(nodeFileSystem());
-    const store = await levelStores(files, kernel).open(place);
-    const logs = () => fs.readdirSync(place).filter((name) => name.endsWith('.log'));
-    const write = async (bytes: number, sync: boolean): Promise<void> => {
-      const batch = store.batch();
-      batch.put(Buffer.from('key'), Buffer.alloc(bytes));
-      await store.write(batch, { sync });
-    };
-    // LevelDB is writing the table of the older log when this ends.
-    while (logs().length < 2) await write(MiB, false);
-    const before = logs();
-    const synced = () =>
-      files.calls().flatMap(({ operation, path: file }) => {
-        return operation === 'sync' || operation === 'syncDirectory'
-          ? [path.relative(place, file)]
-          : [];
-      });
-    assert.equal(synced(), []);
-    await write(1, true);
-    const missing = before.filter((name) => !synced().includes(name) && logs().includes(name));
-    assert.equal(missing, []);
-    assert.ok(synced().length >= 2);
-    assert.is(synced().at(-1), '');
-    await store.close();
-  });
+  testBinding(
+    `${name}: a synced write syncs every log that LevelDB has, and the folder`,
+    async () => {
+      const place = nextPath();
+      const files = new FaultyFileSystem(nodeFileSystem());
+      const store = await levelStores(files, kernel).open(place);
+      const logs = () => fs.readdirSync(place).filter((name) => name.endsWith('.log'));
+      const write = async (bytes: number, sync: boolean): Promise<void> => {
+        const batch = store.batch();
+        batch.put(Buffer.from('key'), Buffer.alloc(bytes));
+        await store.write(batch, { sync });
+      };
+      // LevelDB is writing the table of the older log when this ends.
+      while (logs().length < 2) await write(MiB, false);
+      const before = logs();
+      const synced = () =>
+        files.calls().flatMap(({ operation, path: file }) => {
+          return operation === 'sync' || operation === 'syncDirectory'
+            ? [path.relative(place, file)]
+            : [];
+        });
+      assert.equal(synced(), []);
+      await write(1, true);
+      const missing = before.filter((name) => !synced().includes(name) && logs().includes(name));
+      assert.equal(missing, []);
+      assert.ok(synced().length >= 2);
+      assert.is(synced().at(-1), '');
+      await store.close();
+    },
+  );
 }
 
-test('a thread that is ended while its calls run leaves the folder to others', async () => {
+testAddon('a thread that is ended while its calls run leaves the folder to others', async () => {
   const place = nextPath();
   const stores = levelStores(nodeFileSystem());
   for (const isOpenHere of [false, true, false]) {
@@ -181,22 +200,25 @@ test('a thread that is ended while its calls run leaves the folder to others', a
   }
 });
 
-test('one binding opens what the other wrote, and is kept out while the other has it', async () => {
-  const place = nextPath();
-  const names = ['addon', 'classic-level', 'addon', 'classic-level'] as const;
-  for (const [i, name] of names.entries()) {
-    const store = await levelStores(nodeFileSystem(), bindings[name]).open(place);
-    const other = levelStores(nodeFileSystem(), bindings[names[(i + 1) % 2] ?? name]);
-    assert.is(await other.open(place).then(() => undefined, codeOf), 'LEVEL_LOCKED');
-    const batch = store.batch();
-    batch.put(Uint8Array.of(i), Buffer.alloc(MiB, name));
-    await store.write(batch, { sync: false });
-    for (let j = 0; j <= i; j++) {
-      assert.equal(store.getSync(Uint8Array.of(j)), Buffer.alloc(MiB, names[j]));
+testAddon(
+  'one binding opens what the other wrote, and is kept out while the other has it',
+  async () => {
+    const place = nextPath();
+    const names = ['addon', 'classic-level', 'addon', 'classic-level'] as const;
+    for (const [i, name] of names.entries()) {
+      const store = await levelStores(nodeFileSystem(), bindings[name]).open(place);
+      const other = levelStores(nodeFileSystem(), bindings[names[(i + 1) % 2] ?? name]);
+      assert.is(await other.open(place).then(() => undefined, codeOf), 'LEVEL_LOCKED');
+      const batch = store.batch();
+      batch.put(Uint8Array.of(i), Buffer.alloc(MiB, name));
+      await store.write(batch, { sync: false });
+      for (let j = 0; j <= i; j++) {
+        assert.equal(store.getSync(Uint8Array.of(j)), Buffer.alloc(MiB, names[j]));
+      }
+      await store.close();
     }
-    await store.close();
-  }
-});
+  },
+);
 
 /** An open store with 100 values of 8 KiB in tables, uncompressed. */
 async function openWithTables() {
@@ -223,7 +245,7 @@ const damages: Record<string, (table: string) => void> = {
 };
 
 for (const [what, damage] of Object.entries(damages)) {
-  test(`addon: a table of the open store that ${what} is reported`, async () => {
+  testAddon(`addon: a table of the open store that ${what} is reported`, async () => {
     const { place, store } = await openWithTables();
     const tables = fs.readdirSync(place).filter((name) => name.endsWith('.ldb'));
     assert.ok(tables.length > 0);
@@ -234,7 +256,7 @@ for (const [what, damage] of Object.entries(damages)) {
   });
 }
 
-test('addon: a closed folder has no file that LevelDB has deleted', async () => {
+testAddon('addon: a closed folder has no file that LevelDB has deleted', async () => {
   const stores = levelStores(nodeFileSystem());
   const write = async (store: KeyValueStore, bytes: number): Promise<void> => {
     const batch = store.batch();
@@ -256,7 +278,7 @@ test('addon: a closed folder has no file that LevelDB has deleted', async () => 
   assert.is(logs.length, 1, logs.join());
 });
 
-test('addon: a scan ends at a block that cannot be read, and skips nothing', async () => {
+testAddon('addon: a scan ends at a block that cannot be read, and skips nothing', async () => {
   const { place, store } = await openWithTables();
   for (const table of tablesOf(place)) wreckTable(table, 0.505);
   for (const reverse of [false, true]) {
@@ -303,7 +325,7 @@ const manyTables = `
   await store.close();
 `;
 
-test('addon: a store may have more tables than the process may open files', () => {
+testAddon('addon: a store may have more tables than the process may open files', () => {
   if (process.platform === 'win32') {
     console.log('skip: a store may have more tables than files: needs ulimit');
     return;

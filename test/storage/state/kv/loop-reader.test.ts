@@ -10,7 +10,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../../src/index.js';
 import type { KeyRange } from '../../../../src/runtime/base/index.js';
-import { loadLevelCalls } from '../../../../src/runtime/kernel/index.js';
 import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
 import type {
   KeyValueSnapshot,
@@ -26,18 +25,12 @@ import {
   type StoredInterval,
 } from '../../../../src/storage/state/read/range-slices.js';
 import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.js';
+import { testAddon } from '../../../fixtures/addon.js';
 import { wreckTable } from '../../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 const keyOf = (number: number): Buffer => Buffer.from(`k${String(number).padStart(5, '0')}`);
 const whole = [Buffer.from(''), Buffer.from('z')] as const;
-
-function testAddon(title: string, run: () => Promise<void>): void {
-  test(title, async () => {
-    if (loadLevelCalls(undefined) === null) console.log(`skip: ${title}: needs the addon`);
-    else await run();
-  });
-}
 
 async function write(store: KeyValueStore, changes: Iterable<[number, string | null]>) {
   const batch = store.batch();

@@ -21,6 +21,7 @@ import { archiveLocationOf, limits } from '../../../../src/runtime/config/index.
 import { nodeRuntime } from '../../../../src/runtime/io/index.js';
 import { ArchiveObjects, accessTo } from '../../../../src/store/backup/archive/archive-objects.js';
 import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
+import { testIf } from '../../../runner/skip.js';
 import { program, runCli } from '../../../tools/cli/spawn-cli.js';
 import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
 
@@ -260,7 +261,7 @@ test('a restore into an existing folder can be cut off after each of its renames
 
 const canMount = spawnSync('unshare', ['-rm', 'true']).status === 0;
 
-(canMount ? test : test.skip)('a restore fills a mount point', () =>
+testIf(canMount, 'the right to mount')('a restore fills a mount point', () =>
   inFolder(async (at) => {
     await run(at('a'), { archive: at('archive') });
     mkdirSync(at('volume'));
@@ -272,7 +273,7 @@ const canMount = spawnSync('unshare', ['-rm', 'true']).status === 0;
   }),
 );
 
-(process.geteuid?.() === 0 ? test : test.skip)('root leaves no file of its own behind', () =>
+testIf(process.geteuid?.() === 0, 'root')('root leaves no file of its own behind', () =>
   inFolder(async (at) => {
     for (const name of ['archive', 'volume']) {
       mkdirSync(at(name));

@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { codeOf, isThemisError } from '../../../../src/runtime/base/index.js';
 import { loadFileLock } from '../../../../src/runtime/kernel/index.js';
 import { acquireFolderLock } from '../../../../src/store/core/folder/folder-lock.js';
+import { testAddon, testKernel } from '../../../fixtures/addon.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { type HolderKind, holderKinds, readAllFiles, takeFolder } from './folder-holder.js';
 
@@ -70,27 +71,35 @@ async function attempt(kind: HolderKind, folder: string): Promise<string | undef
 for (const holder of holderKinds) {
   for (const newcomer of holderKinds) {
     if (holder === 'level' && newcomer === 'level') continue;
-    test(`held by ${holder}, a folder is refused to ${newcomer} of another process`, async () => {
-      const folder = freshFolder();
-      const lock = await takeFolder(holder, folder);
-      assert.is(await other.take(newcomer, folder), 'LEVEL_LOCKED');
-      // LevelDB's lock is lost by reading. The claim, which an older version ignores, is left.
-      const hasOwnLock = holder === 'addon' && loadFileLock(undefined) !== null;
-      if (hasOwnLock || (holder !== 'level' && newcomer !== 'level')) {
-        readAllFiles(folder);
-        assert.is(await other.take(newcomer, folder), 'LEVEL_LOCKED', 'after its files were read');
-      }
-      await lock.release();
-      assert.is(await other.take(newcomer, folder), 'taken');
-      assert.is(await attempt(holder, folder), 'LEVEL_LOCKED');
-      await other.release(folder);
-      assert.is(await attempt(holder, folder), 'taken');
-    });
+    const testPair = [holder, newcomer].includes('addon') ? testAddon : test;
+    testPair(
+      `held by ${holder}, a folder is refused to ${newcomer} of another process`,
+      async () => {
+        const folder = freshFolder();
+        const lock = await takeFolder(holder, folder);
+        assert.is(await other.take(newcomer, folder), 'LEVEL_LOCKED');
+        // LevelDB's lock is lost by reading. The claim, which an older version ignores, is left.
+        const hasOwnLock = holder === 'addon' && loadFileLock(undefined) !== null;
+        if (hasOwnLock || (holder !== 'level' && newcomer !== 'level')) {
+          readAllFiles(folder);
+          assert.is(
+            await other.take(newcomer, folder),
+            'LEVEL_LOCKED',
+            'after its files were read',
+          );
+        }
+        await lock.release();
+        assert.is(await other.take(newcomer, folder), 'taken');
+        assert.is(await attempt(holder, folder), 'LEVEL_LOCKED');
+        await other.release(folder);
+        assert.is(await attempt(holder, folder), 'taken');
+      },
+    );
   }
 }
 
 for (const kind of ownKinds) {
-  test(`${kind}: refused attempts of this process let no other one in`, async () => {
+  testKernel(kind)(`${kind}: refused attempts of this process let no other one in`, async () => {
     const folder = freshFolder();
     const alias = path.join(root, `alias-${kind}`);
     nodeFs.symlinkSync(folder, alias);
@@ -107,7 +116,7 @@ for (const kind of ownKinds) {
   });
 
   for (const deleted of process.platform === 'linux' ? ['lock/LOCK', 'lock'] : []) {
-    test(`${kind}: a folder stays locked after ${deleted} was deleted`, async () => {
+    testKernel(kind)(`${kind}: a folder stays locked after ${deleted} was deleted`, async () => {
       const folder = freshFolder();
       const lock = await takeFolder(kind, folder);
       nodeFs.rmSync(path.join(folder, deleted), { recursive: true });
@@ -120,7 +129,7 @@ for (const kind of ownKinds) {
     });
   }
 
-  test(`${kind}: a new folder in the place of a locked one is free`, async () => {
+  testKernel(kind)(`${kind}: a new folder in the place of a locked one is free`, async () => {
     const folder = freshFolder();
     const lock = await takeFolder(kind, folder);
     nodeFs.rmSync(folder, { recursive: true });
@@ -130,7 +139,7 @@ for (const kind of ownKinds) {
     await lock.release();
   });
 
-  test(`${kind}: of many that try at once, one gets it`, async () => {
+  testKernel(kind)(`${kind}: of many that try at once, one gets it`, async () => {
     const folder = freshFolder();
     const results = await Promise.allSettled(
       Array.from({ length: 8 }, () => takeFolder(kind, folder)),
@@ -141,17 +150,20 @@ for (const kind of ownKinds) {
     await taken[0]?.release();
   });
 
-  test(`${kind}: a process started by the holder gets the folder after it`, async () => {
-    const folder = freshFolder();
-    // LevelDB's descriptors are inherited.
-    const lock = await takeFolder('portable', folder);
-    const successor = new OtherProcess();
-    assert.is(await successor.take(kind, folder), 'LEVEL_LOCKED');
-    await lock.release();
-    assert.is(await successor.take(kind, folder), 'taken');
-    await successor.kill();
-    assert.is(await attempt(kind, folder), 'taken', 'a killed holder frees the folder at once');
-  });
+  testKernel(kind)(
+    `${kind}: a process started by the holder gets the folder after it`,
+    async () => {
+      const folder = freshFolder();
+      // LevelDB's descriptors are inherited.
+      const lock = await takeFolder('portable', folder);
+      const successor = new OtherProcess();
+      assert.is(await successor.take(kind, folder), 'LEVEL_LOCKED');
+      await lock.release();
+      assert.is(await successor.take(kind, folder), 'taken');
+      await successor.kill();
+      assert.is(await attempt(kind, folder), 'taken', 'a killed holder frees the folder at once');
+    },
+  );
 }
 
 test('an older version in the same process keeps its folder', async () => {
