@@ -12,7 +12,9 @@ export interface TestFile {
   readonly suite: 'quick' | 'files' | 'real-time' | 'long';
   /** The file has a line `// real-time: <cause>`. */
   readonly isRealTime: boolean;
-  /** It has that line, `// long: <why>` or `// own process: <why>`. */
+  /** It has that line, or `// virtual-time: <what>`: it runs whole stores. */
+  readonly runsStores: boolean;
+  /** It has one of those lines, `// long: <why>` or `// own process: <why>`. */
   readonly hasOwnProcess: boolean;
 }
 
@@ -21,7 +23,7 @@ export const testRoot = fileURLToPath(new URL('..', import.meta.url));
 
 /**
  * `npm test` runs the files whose names begin so, except the long ones. A name that ends with a
- * slash also leaves out those on the real clock.
+ * slash also leaves out those that run whole stores.
  */
 export const quickFiles: readonly string[] = [
   // The promises of a plain store and of a cluster, and a store against a map.
@@ -88,12 +90,13 @@ export function findTestFiles(root: string): TestFile[] {
 function describe(name: string, path: string, source: string): TestFile {
   const says = (word: string): boolean => new RegExp(`^// ${word}: \\S`, 'm').test(source);
   const [isRealTime, isLong] = [says('real-time'), says('long')];
+  const runsStores = isRealTime || says('virtual-time');
   const isListed = (start: string) =>
-    name.startsWith(start) && !(isRealTime && start.endsWith('/'));
+    name.startsWith(start) && !(runsStores && start.endsWith('/'));
   const isQuick = quickFiles.some(isListed) && !slowFiles.includes(name);
   const suite = isLong ? 'long' : isQuick ? 'quick' : isRealTime ? 'real-time' : 'files';
-  const hasOwnProcess = isRealTime || isLong || says('own process');
-  return { name, path, suite, isRealTime, hasOwnProcess };
+  const hasOwnProcess = runsStores || isLong || says('own process');
+  return { name, path, suite, isRealTime, runsStores, hasOwnProcess };
 }
 
 /**
@@ -111,14 +114,14 @@ export function partsOf(files: readonly TestFile[]): Part[] {
   return [...single, ...[...groups].map(([name, group]) => partOfGroup(name, group))];
 }
 
-export function partOfFile({ name, path, suite, isRealTime }: TestFile): Part {
+export function partOfFile({ name, path, suite, isRealTime, runsStores }: TestFile): Part {
   return {
     name,
     command: [process.execPath, path],
     kind: 'tests',
     category: !isRealTime && virtualTime.test(name) ? 'virtual' : 'shared',
-    // Tests on the real clock run whole stores. Those of one class also try its assertions.
-    failsAssertions: !isRealTime,
+    // Tests of one class also try its assertions.
+    failsAssertions: !runsStores,
     seconds: usualSeconds[suite === 'long' ? 'long' : 'own'],
   };
 }

@@ -56,7 +56,7 @@ test('counts passes of several files and ends with the verdict alone', async () 
   assert.is(filtered.lines.at(-1), '1 passed, 0 failed');
 });
 
-test('an assertion of Themis that was caught fails a file on the real clock', async () => {
+test('an assertion of Themis that was caught fails a file that runs stores', async () => {
   const base = new URL('../../src/runtime/base/index.js', import.meta.url);
   const catching = uvuFile(`import { assert } from '${base}';
     test('one', () => { try { assert(false, 'it holds'); } catch {} });`);
@@ -64,9 +64,10 @@ test('an assertion of Themis that was caught fails a file on the real clock', as
     'package.json': '{"type":"module"}',
     'a.test.js': `// real-time: it runs a store\n${catching}`,
     'b.test.js': catching,
+    'c.test.js': `// virtual-time: it runs a store\n${catching}`,
   });
   const { lines } = await run(folder);
-  assert.is(lines.at(-1), '2 passed, 1 failed');
+  assert.is(lines.at(-1), '3 passed, 2 failed');
   assert.match(lines.join('\n'), /a\.test\.js.*Assertion failed: it holds/);
 });
 

@@ -1,10 +1,11 @@
 /** Calls of a client whose leader is lost keep their order, and `close` and signals still work. */
-// real-time: it stops a leader, and the election must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
+import { virtualClock } from '../../fixtures/virtual-runtime.js';
 import { spreadKeys } from '../../promises/keys.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
@@ -13,7 +14,7 @@ test.after(keepProcessAlive());
 
 async function start() {
   const { store, connect } = await serveCluster(newDisk(), clusterOptions({ shards: 2 }));
-  const db = await opened(new RemoteThemis('client', {}, () => connect()));
+  const db = await opened(new RemoteThemis('client', {}, () => connect(), virtualClock));
   return { store, db };
 }
 
@@ -50,7 +51,7 @@ test('writes and a clear keep their order over an election, and close waits for 
 test('a stored expiry that no message can carry is read as the last date', async () => {
   const { store, db } = await start();
   // As a gRPC put with the longest ttl_ms stored it.
-  const expiresMs = Date.now() + Number.MAX_SAFE_INTEGER;
+  const expiresMs = virtualClock.wallMs() + Number.MAX_SAFE_INTEGER;
   await store.write([{ type: 'put', key: bytes('a'), value: bytes('1'), expiresMs }]);
   assert.equal(await db.iterator().all(), [['a', '1']]);
   await db.update('a', (value) => `${value}2`);

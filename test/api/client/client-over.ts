@@ -3,20 +3,16 @@ import { ClientStore, type ClientStoreDeps } from '../../../src/api/client/clien
 import { ClusterTracker } from '../../../src/api/client/cluster-tracker.js';
 import { CallPolicy } from '../../../src/network/resilience/index.js';
 import type { KnownCluster } from '../../../src/network/rpc/index.js';
-import {
-  keepProcessAlive,
-  nodeClock,
-  nodeTimers,
-  systemRandom,
-} from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, nodeRuntime } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 
 export async function clientOver(
   describe: () => KnownCluster,
   deps: Pick<ClientStoreDeps, 'openSession'> & Partial<ClientStoreDeps>,
+  { clock, timers, random } = nodeRuntime(),
 ): Promise<ClientStore> {
-  const [clock, timers, arena] = [nodeClock(), nodeTimers(), new MetricsArena()];
+  const arena = new MetricsArena();
   const changed = () => undefined;
   return ClientStore.open({
     certificates: null,
@@ -24,7 +20,7 @@ export async function clientOver(
     ...{ clock, timers, arena },
     keepAlive: keepProcessAlive,
     kernel: loadKernel().kernel,
-    policy: new CallPolicy({ clock, timers, random: systemRandom(), arena }),
+    policy: new CallPolicy({ clock, timers, random, arena }),
     given: () => [],
     identify: () => Promise.reject(new Error('every node sends its identity')),
     close: async () => undefined,

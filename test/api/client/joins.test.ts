@@ -1,5 +1,5 @@
 /** The calls that a page by an index takes through a connection. test/promises checks its meaning. */
-// real-time: elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis } from '../../../src/api/database/index.js';
@@ -7,8 +7,9 @@ import { typed } from '../../../src/index.js';
 import { Caller } from '../../../src/network/frames/index.js';
 import { methodOf } from '../../../src/network/session/calls/table.js';
 import { codeOf, KiB, ThemisError } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import type { ShardService } from '../../../src/store/contract/index.js';
+import { virtualClock } from '../../fixtures/virtual-runtime.js';
 import { clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
@@ -43,7 +44,7 @@ function ordersOf(group: string, note: string): Order[] {
 
 async function openWorld(shards: number) {
   const served = await serveCluster(newDisk(), clusterOptions({ shards }));
-  const db = new RemoteThemis('served', {}, () => served.connect(), nodeClock());
+  const db = new RemoteThemis('served', {}, () => served.connect(), virtualClock);
   await db.open();
   const open = () =>
     db.collection('orders', {

@@ -1,10 +1,11 @@
 /** Calls that need no values receive none, neither from a node nor between nodes. */
-// real-time: elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis } from '../../../src/api/database/index.js';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
+import { virtualClock } from '../../fixtures/virtual-runtime.js';
 import { clusterOptions, newDisk } from '../database/cluster-world.js';
 import { type ServedCluster, serveCluster } from './served-cluster.js';
 
@@ -36,7 +37,7 @@ function countAnswers({ nodes }: ServedCluster): { bytes: number } {
 test('has, keys, conditions and a limited clear fetch no value', async () => {
   const served = await serveCluster(newDisk(), clusterOptions({ shards: 2 }));
   const sent = countAnswers(served);
-  const db = new RemoteThemis('served', {}, () => served.connect(), nodeClock());
+  const db = new RemoteThemis('served', {}, () => served.connect(), virtualClock);
   /** Checks the result, and how many values were sent for it. */
   const check = async (name: string, call: () => Promise<unknown>, result: unknown, values = 0) => {
     const before = sent.bytes;

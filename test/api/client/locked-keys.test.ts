@@ -1,5 +1,5 @@
 /** Writes of clients beside a transaction that keeps a key locked. */
-// real-time: the lock must outlast the writes, and shards give it up after two seconds
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';

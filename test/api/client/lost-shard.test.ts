@@ -1,5 +1,5 @@
 /** A shard that does not answer a read holds up no write of the client to the other shards. */
-// real-time: a client gives up on a shard by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { opened, RemoteThemis } from '../../../src/api/database/index.js';
@@ -7,6 +7,7 @@ import type { Themis } from '../../../src/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
+import { virtualClock } from '../../fixtures/virtual-runtime.js';
 import { spreadKeys } from '../../promises/keys.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
@@ -25,7 +26,7 @@ test('writes do not wait out the first read of a client that needs a lost shard'
   const { store, connect } = await serveCluster(newDisk(), clusterOptions({ shards: 2 }));
   const clients = Object.entries(reads).map(async ([name, [read, expected]]) => {
     const client = await connect();
-    const db = await opened(new RemoteThemis('client', {}, async () => client));
+    const db = await opened(new RemoteThemis('client', {}, async () => client, virtualClock));
     const [healthy, lost] = [1, 2].map((shard) => {
       const key = [...spreadKeys(name)].find((one) => client.shardOf(bytes(one)) === shard);
       return must(key, 'each shard has a key');
@@ -50,13 +51,13 @@ test('writes do not wait out the first read of a client that needs a lost shard'
   }
   try {
     const written = ready.map(async ({ name, expected, db, healthy, read }) => {
-      const startMs = performance.now();
+      const startMs = virtualClock.monotonicMs();
       const outcome = read().then(() => 'read', codeOf);
       await Promise.all([
         db.put(healthy, 'put'),
         db.transaction((tx) => tx.put(healthy, 'transaction')),
       ]);
-      const isHeld = performance.now() - startMs > limits.readOrderMs * 0.9;
+      const isHeld = virtualClock.monotonicMs() - startMs > limits.readOrderMs * 0.9;
       return { name, expected, outcome, isHeld };
     });
     const ends = await Promise.all(written);

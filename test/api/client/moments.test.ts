@@ -1,5 +1,5 @@
 /** Scans and snapshots of clients over several shards, whose leaders are behind connections. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';

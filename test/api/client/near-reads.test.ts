@@ -1,5 +1,5 @@
 /** Reads at the nearest replica: never older than allowed, also when that one is cut off. */
-// real-time: it measures the staleness of reads by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
@@ -8,21 +8,16 @@ import type { RunningNode } from '../../../src/cluster/member/index.js';
 import { ShardLeader, VersionProofs } from '../../../src/cluster/router/index.js';
 import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
 import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
-import {
-  type Clock,
-  keepProcessAlive,
-  nodeClock,
-  nodeTimers,
-  systemRandom,
-} from '../../../src/runtime/io/index.js';
+import { type Clock, keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import { NodeWorld } from '../../cluster/member/node-world.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { nextRandom, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { descriptionBy } from '../server/client-of.js';
 import { clientOver } from './client-over.js';
 
 const key = Buffer.from('k');
-const timers = nodeTimers();
+const timers = virtualTimers;
 
 /** A client in the zone of a node, which has this role in the only shard. */
 interface Near {
@@ -38,7 +33,7 @@ async function onNearNode(
   maxStalenessMs: number,
   run: (near: Near) => Promise<void>,
 ): Promise<void> {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   try {
     for (const node of [1, 2, 3]) await world.start(node, { shards: 1, zone: `zone-${node}` });
     const all = [...world.running.values()];
@@ -54,15 +49,19 @@ async function onNearNode(
       nodes.find(({ address }) => address === chosen.address),
       'the cluster knows its nodes',
     );
-    const random = systemRandom();
+    const random = nextRandom();
     // In time that stands still no read is late, and sent to another node.
     const own = clock instanceof ManualClock ? memoryTimers(clock) : timers;
     const policy = new CallPolicy({ clock, timers: own, random, arena: new MetricsArena() });
     const calls = new PeerCalls(policy, keepProcessAlive);
-    const client = await clientOver(() => descriptionBy(chosen), {
-      openSession: (address) => world.land.openSession(address),
-      near: { maxStalenessMs, balancer: 'power-of-two', zone, clock, random, calls },
-    });
+    const client = await clientOver(
+      () => descriptionBy(chosen),
+      {
+        openSession: (address) => world.land.openSession(address),
+        near: { maxStalenessMs, balancer: 'power-of-two', zone, clock, random, calls },
+      },
+      world.runtime(),
+    );
     try {
       await run({ world, client, near: chosen.address });
     } finally {
@@ -108,7 +107,7 @@ test('a replica that is cut off answers until its data may be too old', async ()
 });
 
 test('without a leader, a read waits for one once', async () => {
-  const [clock, random] = [nodeClock(), systemRandom()];
+  const [clock, random] = [virtualClock, nextRandom()];
   const policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
   const calls = new PeerCalls(policy, keepProcessAlive);
   const readNear = nearReads(
@@ -164,7 +163,7 @@ test('a read does not fail with a request for the leader that began long before 
 
 for (const role of ['follower', 'leader'] as const) {
   test(`no answer is older than allowed while a ${role} comes and goes`, async () => {
-    const clock = nodeClock();
+    const clock = virtualClock;
     const maxStalenessMs = 40;
     await onNearNode(role, clock, maxStalenessMs, async ({ world, client, near }) => {
       /** When each number was acknowledged. */

@@ -1,5 +1,5 @@
 /** Clients that are cut off from a node which others reach. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Answerer, type Serve } from '../../../src/network/frames/answerer.js';
@@ -12,9 +12,9 @@ import {
   type FramePort,
   keepProcessAlive,
   memoryFramePorts,
-  nodeTimers,
 } from '../../../src/runtime/io/index.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';
+import { virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
@@ -67,7 +67,7 @@ for (const [whom, distance] of [
     const [near, far] = memoryFramePorts({ defer: setImmediate });
     const relay = (leader - 1 + distance) % 3;
     nodes[relay]?.serve(far, guard);
-    const options = { timers: nodeTimers(), keepAlive: keepProcessAlive, lost: () => undefined };
+    const options = { timers: virtualTimers, keepAlive: keepProcessAlive, lost: () => undefined };
     const between = new RemoteNode({ ...options, number: relay + 1, connect: () => near });
     const connect = () => new RelayedPort(between.caller(), leader);
     const relayed = new RemoteNode({ ...options, number: leader, connect });
@@ -88,7 +88,7 @@ for (const [whom, distance] of [
 
 test('a relay of 0.1.0b is spared the calls that it lacks', async () => {
   const sent: number[] = [];
-  const timers = nodeTimers();
+  const timers = virtualTimers;
   const answer = (port: FramePort, serve: Serve) =>
     new Answerer(port, { timers, serve, ended() {} });
   const [near, far] = memoryFramePorts({ defer: setImmediate });

@@ -1,4 +1,4 @@
-/** A cluster of three nodes in memory that clients reach over connections in memory. */
+/** A cluster of three nodes that clients reach over connections, all in memory and virtual time. */
 
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
@@ -18,18 +18,21 @@ import {
   type FramePort,
   keepProcessAlive,
   memoryFramePorts,
-  nodeClock,
-  nodeTimers,
-  systemRandom,
 } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import type { NodeReport } from '../../../src/store/contract/index.js';
+import {
+  nextRandom,
+  virtualClock,
+  virtualRuntime,
+  virtualTimers,
+} from '../../fixtures/virtual-runtime.js';
 import { type ClusterDisk, openOnDisk } from '../database/cluster-world.js';
 import { lastingPins } from '../database/lasting-pins.js';
 import { clientOver } from './client-over.js';
 
-const timers = nodeTimers();
+const timers = virtualTimers;
 
 export interface ServedCluster {
   readonly store: ClusterStore;
@@ -67,7 +70,7 @@ export async function serveCluster(
     return near;
   };
   const { kernel } = loadKernel();
-  const process = { kernel, clock: nodeClock(), timers, keepAlive: keepProcessAlive };
+  const process = { kernel, clock: virtualClock, timers, keepAlive: keepProcessAlive };
   const directory = must(cluster.leaders[0], 'there is a metadata shard');
   const slots = await readSlots(async (key) => {
     return (await directory.call((service) => service.getMany([key], { kind: 'newest' })))[0];
@@ -94,7 +97,7 @@ export async function serveCluster(
       clusterId: 'a',
       services,
       source,
-      policy: new CallPolicy({ ...process, random: systemRandom(), arena: new MetricsArena() }),
+      policy: new CallPolicy({ ...process, random: nextRandom(), arena: new MetricsArena() }),
     });
   };
   const links: ServedCluster['links'] = new Map();
@@ -148,7 +151,7 @@ export async function serveCluster(
       far.end();
       return near;
     };
-    return clientOver(() => description, { openSession });
+    return clientOver(() => description, { openSession }, virtualRuntime());
   };
   return { store, nodes, links, dropConnections, connect };
 }

@@ -1,14 +1,14 @@
 /** Each kind of call that may be repeated leaves a silent leader as soon as another node leads. */
-// real-time: clients suspect a silent leader by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import type { Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeTimers, within } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, within } from '../../../src/runtime/io/index.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
+import { until, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { spreadKeys } from '../../promises/keys.js';
-import { until } from '../../promises/trial.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 
@@ -93,7 +93,7 @@ test('calls of every kind go to the next leader while the last one is silent', a
   const calls = new Map<string, () => Promise<unknown>>();
   for (const [name, kind] of Object.entries(kinds)) {
     const open = () => connect((node) => (node === 1 ? toFirst : setImmediate));
-    const db = await opened(new RemoteThemis('client', {}, open));
+    const db = await opened(new RemoteThemis('client', {}, open, virtualClock));
     clients.push(db);
     await (await snapshot(db, name))();
     calls.set(name, await kind(db, `${name} `));
@@ -105,7 +105,7 @@ test('calls of every kind go to the next leader while the last one is silent', a
   try {
     await lead(1, 3);
     for (const key of keys) await store.put(bytes(`watched after ${key}`), bytes('1'));
-    await within(nodeTimers(), stuckMs, ended, () => []);
+    await within(virtualTimers, stuckMs, ended, () => []);
     assert.equal([...calls.keys()], []);
   } finally {
     const late = must(held, 'the node is silent');

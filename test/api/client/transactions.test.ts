@@ -1,5 +1,5 @@
 /** Transactions of clients over several shards, whose leaders are behind connections. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RoutedStore } from '../../../src/cluster/router/index.js';
@@ -7,6 +7,7 @@ import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { isThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
+import { nextRandom } from '../../fixtures/virtual-runtime.js';
 import { Bank, type BankOptions, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
@@ -135,7 +136,8 @@ async function loseClient(options: BankOptions): Promise<void> {
   const other = new Bank(() => fleeting, 12, options);
   await bank.found();
   let isOver = false;
-  const random = (below: number) => Math.floor(Math.random() * below);
+  const stream = nextRandom().stream('transfers');
+  const random = (below: number) => stream.below(below);
   const working = Array.from({ length: 4 }, async () => {
     while (!isOver) await bank.transfer(random);
   });

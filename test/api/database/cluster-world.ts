@@ -1,4 +1,4 @@
-/** Clusters over memory twins in real time: no threads and no files, the same steps otherwise. */
+/** Clusters over memory twins in virtual time: no threads and no files, the same steps otherwise. */
 
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
 import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.js';
@@ -13,14 +13,12 @@ import {
   type FileSystem,
   keepProcessAlive,
   MemoryNetwork,
-  nodeClock,
-  nodeTimers,
-  systemRandom,
 } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Backend } from '../../../src/store/core/backend/backend.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
+import { nextRandom, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
 
 /** What outlives a process. */
 export interface ClusterDisk {
@@ -44,40 +42,48 @@ export function clusterOptions(options: ThemisOptions = {}): ValidatedOptions {
  * nothing comes, such as looking for space. `clockOf` gets the folder of a node's log.
  */
 export function openOnDisk(
-  { stores, fileSystem: files }: ClusterDisk,
+  disk: ClusterDisk,
   options: ValidatedOptions,
-  fileSystem: FileSystem = files,
+  fileSystem: FileSystem = disk.fileSystem,
   ticks = false,
-  clockOf: (folder: () => string) => Clock = nodeClock,
+  clockOf?: (folder: () => string) => Clock,
 ): Promise<ClusterStore> {
-  const release = keepProcessAlive();
-  const timers = nodeTimers();
-  const create = (): Backend => {
-    let folder = '';
-    const inner = createMemoryBackend({
-      fileSystem,
-      stores,
-      clock: clockOf(() => folder),
-      timers,
-      random: systemRandom(),
-      kernel,
-      defer: setImmediate,
-    });
-    const startLog: Backend['startLog'] = (start, shared) => {
-      folder = start.directory;
-      return inner.startLog(start, shared);
-    };
-    const backend = { ...inner, startLog };
-    if (!ticks) return backend;
-    const ticking = timers.every(tickMs, () => backend.tick());
-    const close = async (): Promise<void> => {
-      ticking.cancel();
-      await backend.close();
-    };
-    return { ...backend, close };
-  };
+  const create = () => backendOnDisk(disk, fileSystem, ticks, clockOf);
   const network = new MemoryNetwork({ defer: setImmediate });
-  return openClusterOn({ own: create(), member: create, network }, options).finally(release);
+  return openClusterOn({ own: create(), member: create, network }, options).finally(
+    keepProcessAlive(),
+  );
+}
+
+/** The backend of one node, with the parameters of `openOnDisk`. */
+export function backendOnDisk(
+  { stores }: ClusterDisk,
+  fileSystem: FileSystem,
+  ticks: boolean,
+  clockOf: (folder: () => string) => Clock = () => virtualClock,
+): Backend {
+  let folder = '';
+  const inner = createMemoryBackend({
+    fileSystem,
+    stores,
+    clock: clockOf(() => folder),
+    timers: virtualTimers,
+    random: nextRandom(),
+    kernel,
+    defer: setImmediate,
+  });
+  const startLog: Backend['startLog'] = (start, shared) => {
+    folder = start.directory;
+    return inner.startLog(start, shared);
+  };
+  const backend = { ...inner, startLog };
+  if (!ticks) return backend;
+  const ticking = virtualTimers.every(tickMs, () => backend.tick());
+  const close = async (): Promise<void> => {
+    ticking.cancel();
+    await backend.close();
+  };
+  return { ...backend, close };
 }
 
 export const bytes = (text: string): Buffer => Buffer.from(text);

@@ -2,7 +2,7 @@
  * What is open for longer than the limit ends: every read path gets THEMIS_SNAPSHOT_EXPIRED, in the
  * process that has the store, over shards, and through connections.
  */
-// real-time: its clusters run on real timers beside the clock that it advances
+// virtual-time: whole clusters in memory
 import { once } from 'node:events';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -13,15 +13,11 @@ import { RemoteStore } from '../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../src/network/session/serve-store.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
-import {
-  keepProcessAlive,
-  memoryFramePorts,
-  nodeClock,
-  nodeTimers,
-} from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
 import { SnapshotPins } from '../../../src/store/scans/snapshot-pins.js';
 import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { serveCluster } from '../client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from './cluster-world.js';
 import { remoteDatabase } from './remote/remote-database.js';
@@ -57,7 +53,7 @@ const places: Readonly<Record<string, () => Promise<Place>>> = {
     return { db: remoteDatabase('/data', {}, open, connect), pass };
   },
   'shards in this process': async () => {
-    const real = nodeClock();
+    const real = virtualClock;
     let passedMs = 0;
     const clock = { ...real, monotonicMs: () => real.monotonicMs() + passedMs };
     // The first one is that of the cluster: for its nodes no time passes.
@@ -241,7 +237,7 @@ test('a backup takes as long as it takes, also from another process', async () =
   await store.put(bytes('a'), bytes('1'));
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   serveStore(store, far);
-  const caller = new Caller(near, { timers: nodeTimers(), keepAlive: keepProcessAlive });
+  const caller = new Caller(near, { timers: virtualTimers, keepAlive: keepProcessAlive });
   const remote = new RemoteStore(new DirectLink(caller));
   const snapshot = remote.acquireSnapshot();
   assert.is(await remote.get(bytes('b'), snapshot), undefined);

@@ -2,7 +2,7 @@
  * Calls of one handle that are not awaited act like the same calls on a map, one after the other,
  * in every form of the store, or in the one that an argument names. fast-check prints the seed.
  */
-// real-time: clusters in memory elect their leaders by the real clock
+// virtual-time: whole clusters in memory
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -13,9 +13,10 @@ import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { keepProcessAlive, memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
 import type { PublicStore } from '../../../src/store/contract/index.js';
 import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
+import { virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { shards, spreadKeys } from '../../promises/keys.js';
 import { serveCluster } from '../client/served-cluster.js';
 import { clusterOptions, newDisk, openOnDisk } from '../database/cluster-world.js';
@@ -210,7 +211,7 @@ const forms: Record<string, () => Promise<Form>> = {
     const { store: owner } = await openOn(newMachine(), onDevices);
     const [near, far] = memoryFramePorts({ defer: setImmediate });
     serveStore(owner, far);
-    const caller = new Caller(near, { timers: nodeTimers(), keepAlive: keepProcessAlive });
+    const caller = new Caller(near, { timers: virtualTimers, keepAlive: keepProcessAlive });
     return {
       store: new RemoteStore(new DirectLink(caller)),
       largeBytes: 2_000,

@@ -23,9 +23,10 @@ export function clientOf(
 ): Promise<ClientStore> {
   const links = world.land.links();
   const describe = () => descriptionBy(must([...world.running.values()][0], 'one runs'));
-  return clientOver(describe, {
-    openSession: (address) => links.openSession(address),
-    close: () => links.close(),
-    ...more,
-  });
+  const openSession = (address: string) => links.openSession(address);
+  return clientOver(
+    describe,
+    { openSession, close: () => links.close(), ...more },
+    world.runtime(),
+  );
 }

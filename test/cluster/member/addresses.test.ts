@@ -1,5 +1,5 @@
 /** Nodes that are started at other addresses find each other, and the directory follows. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { clientOf } from '../../api/server/client-of.js';
@@ -9,7 +9,7 @@ const key = Buffer.from('key');
 const at = (port: number): string => `127.0.0.1:${port}`;
 
 test('one node moves, then all move and two of them swap; no node loses its data', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   const serves = async (addresses: readonly string[], before: string | undefined) => {
     const nodes = [...world.running.values()];
     await Promise.all(nodes.map((node) => node.whenReady()));
@@ -42,7 +42,7 @@ test('one node moves, then all move and two of them swap; no node loses its data
 });
 
 test('a node keeps the zone of a start that ended before the directory had it', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     for (const zone of ['a', 'b', undefined]) {
       await world.stop(1);

@@ -1,10 +1,11 @@
 /** A node routes single calls, as of gRPC clients, and fragments around a link that is cut. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeProcess } from '../../../src/cluster/member/index.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import { pass } from '../../fixtures/virtual-runtime.js';
 import { NodeWorld } from './node-world.js';
 
 /** Cuts the link between the leader of the only shard and a follower. Returns both. */
@@ -23,7 +24,7 @@ async function cutAtLeader(world: NodeWorld, isOneWay: boolean) {
 }
 
 async function callAround(isOneWay: boolean): Promise<void> {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   try {
     const ends = await cutAtLeader(world, isOneWay);
     const stores = ends.map(({ address }) =>
@@ -46,15 +47,14 @@ test('a follower that does not reach its leader calls it through the third node'
 test('the same while it still gets the heartbeats of the leader', () => callAround(true));
 
 test('fragments pass through the third node while two nodes do not reach each other', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   try {
     const [leader, follower] = await cutAtLeader(world, false);
     const engine = must(leader.process.engine, 'it is ready');
     const store = must(world.land.handlers.get(leader.address), 'it runs').store();
     await world.until(() => !engine.hears(follower.node));
     // Until then the follower counts as reachable because of its last heartbeat.
-    const silentAtMs = performance.now() + limits.fragmentNodeSilentMs;
-    await world.until(() => performance.now() > silentAtMs);
+    await pass(limits.fragmentNodeSilentMs + 1);
     const value = Buffer.alloc(5 * MiB, 'frames');
     const keys = Array.from({ length: 4 }, (_, at) => Buffer.from(`film ${at}`));
     for (const key of keys) await store.put(key, value);

@@ -1,12 +1,11 @@
 /** Clusters that get another node, lose one, and give one up. */
-// long: shards move to and from nodes several times
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { nodeTimers, pause } from '../../../src/runtime/io/index.js';
 import { clientOver } from '../../api/client/client-over.js';
 import { descriptionBy } from '../../api/server/client-of.js';
+import { pass } from '../../fixtures/virtual-runtime.js';
 import { NodeWorld } from './node-world.js';
 
 /** Replicas of each node that vote, as the leaders have committed them. */
@@ -37,7 +36,7 @@ async function untilHealthy(world: NodeWorld): Promise<void> {
   const [seen] = [...world.running.values()] as [RunningNode];
   for (let health = await seen.health(); health.verdict !== 'healthy'; ) {
     assert.not.match(health.findings.join(), /rebuilt/);
-    await pause(nodeTimers(), 20);
+    await pass(20);
     health = await seen.health();
   }
 }
@@ -48,7 +47,7 @@ function stateOf(world: NodeWorld, node: number): string | undefined {
 }
 
 test('a node joins and takes its share; a lost one is replaced; one leaves', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   world.nodeLostMs = 1_500;
   // Idle nodes would gather the leaders at one of them.
   world.areBusy = true;
@@ -78,7 +77,7 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
 });
 
 test('a node that nobody reaches stays joining', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     const [first] = await world.startAll([1]);
     await world.start(2, { advertise: '127.0.0.1:7199' });
@@ -94,15 +93,19 @@ test('a node that nobody reaches stays joining', async () => {
 });
 
 test('a client measures a node that has joined since its last call', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     const [first] = await world.startAll([1]);
     const links = world.land.links();
     const describe = () => ({ ...descriptionBy(first), revision: first.status().nodes.length });
-    const client = await clientOver(describe, {
-      openSession: (address) => links.openSession(address),
-      close: () => links.close(),
-    });
+    const client = await clientOver(
+      describe,
+      {
+        openSession: (address) => links.openSession(address),
+        close: () => links.close(),
+      },
+      world.runtime(),
+    );
     await world.startAll([2]);
     await world.until(() => first.status().nodes.length === 2);
     const { answers } = await client.observe({ sums: [0], slotSeconds: 0 });
@@ -117,7 +120,7 @@ test('a client measures a node that has joined since its last call', async () =>
 });
 
 test('draining nodes lead only while no other node can', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   const isLed = ({ leader }: { leader: number | null }) => leader !== null && leader !== 3;
   try {
     const [first, ...others] = await world.startAll([1, 2, 3]);

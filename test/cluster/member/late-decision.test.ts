@@ -1,12 +1,12 @@
 /** A commit is acknowledged before all of its shards have heard of it; later calls still see it. */
-// real-time: nodes elect leaders by the real clock, and decisions are delayed by it
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis, type Themis } from '../../../src/api/database/index.js';
 import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
 import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
-import { nodeTimers, pause } from '../../../src/runtime/io/index.js';
 import { clientOf } from '../../api/server/client-of.js';
+import { pass, virtualClock } from '../../fixtures/virtual-runtime.js';
 import { protocols } from '../../promises/trial.js';
 import { NodeWorld } from './node-world.js';
 
@@ -51,16 +51,16 @@ async function watchesOnlyLater(db: Themis): Promise<void> {
 }
 
 test('every kind of call is ordered after it', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   world.areBusy = true;
   const { finishAll } = Participant.prototype;
   Participant.prototype.finishAll = async function (ends) {
-    await pause(nodeTimers(), lateMs);
+    await pass(lateMs);
     return finishAll.call(this, ends);
   };
   try {
     await world.startAll([1, 2, 3], { shards: 4 });
-    const db = new RemoteThemis<string, string>('late', {}, () => clientOf(world));
+    const db = new RemoteThemis<string, string>('late', {}, () => clientOf(world), virtualClock);
     for (const protocol of protocols) {
       for (const [name, [call, left]] of Object.entries(calls)) {
         const operations = keys.map((key) => ({ type: 'put', key, value: name }) as const);

@@ -1,17 +1,27 @@
-/** Clusters of nodes in this process, each on a folder of its own. */
+/** Clusters of nodes in this process, each on a folder of its own: real, or in virtual time. */
 
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeOptions, RunningNode } from '../../../src/cluster/member/index.js';
 import type { NodeOwner } from '../../../src/cluster/member/node-links.js';
 import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
-import { nodeMachine } from '../../../src/cluster/replica/index.js';
+import { type NodeMachine, nodeMachine } from '../../../src/cluster/replica/index.js';
 import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
 import { isThemisError, must } from '../../../src/runtime/base/index.js';
+import { validateOptions } from '../../../src/runtime/config/index.js';
 import { EventLog } from '../../../src/runtime/events/index.js';
-import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../../src/runtime/io/index.js';
+import {
+  backgroundFilesOver,
+  type Clock,
+  keepAlivePause,
+  nodeRuntime,
+  type Runtime,
+} from '../../../src/runtime/io/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Archiver } from '../../../src/store/backup/index.js';
+import { backendOnDisk, newDisk } from '../../api/database/cluster-world.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { virtualRuntime } from '../../fixtures/virtual-runtime.js';
 import { MemoryLand } from './memory-links.js';
 
 /** Pause between two looks, in milliseconds. */
@@ -22,7 +32,8 @@ const looksOfReport = 1_500;
 const small = { computeThreads: 1, ringBytes: 64 * 2 ** 20, segmentBytes: 32 * 2 ** 20 };
 
 export class NodeWorld {
-  readonly root = temporaryFolder();
+  readonly root: string;
+  readonly runtime: () => Runtime;
   readonly land = new MemoryLand();
   readonly peers: readonly string[];
   readonly running = new Map<number, RunningNode>();
@@ -33,9 +44,15 @@ export class NodeWorld {
   /** Busy nodes spread the leaders among them. */
   areBusy = false;
   archiver: Archiver | null = null;
-  machine = nodeMachine(undefined);
+  machine: NodeMachine;
+  readonly #isReal: boolean;
 
-  constructor(nodes: number) {
+  /** `real`: with disks, threads and clock. `virtual`: in memory, and in virtual time. */
+  constructor(nodes: number, kind: 'real' | 'virtual' = 'real') {
+    this.#isReal = kind === 'real';
+    this.root = this.#isReal ? temporaryFolder() : '/nodes';
+    this.runtime = this.#isReal ? nodeRuntime : virtualRuntime;
+    this.machine = this.#isReal ? nodeMachine(undefined) : memoryMachine();
     this.peers = Array.from({ length: nodes }, (_, at) => addressOf(at + 1));
   }
 
@@ -46,8 +63,9 @@ export class NodeWorld {
   async start(
     node: number,
     options: Partial<NodeOptions> = {},
-    clock: Clock = nodeClock(),
+    clock: Clock = this.runtime().clock,
   ): Promise<RunningNode> {
+    const { timers, random } = this.runtime();
     const events = new EventLog(clock);
     if (options.onEvent !== undefined) events.subscribe(options.onEvent);
     const started = await startNodeOn(
@@ -64,8 +82,8 @@ export class NodeWorld {
         links: this.land.links(),
         machine: this.machine,
         clock,
-        timers: nodeTimers(),
-        random: systemRandom(),
+        timers,
+        random,
         nodeLostMs: this.nodeLostMs,
         archiver: this.archiver,
         events,
@@ -102,7 +120,7 @@ export class NodeWorld {
   async until(holds: () => boolean): Promise<void> {
     for (let looks = 1; !holds(); looks++) {
       if (looks % looksOfReport === 0) console.log(this.#report());
-      await new Promise((resolve) => setTimeout(resolve, lookMs));
+      await keepAlivePause(this.runtime(), lookMs);
     }
   }
 
@@ -118,7 +136,7 @@ export class NodeWorld {
         isDone = answers.some(({ status }) => status === 'fulfilled');
         const refused = answers.find((answer) => answer.status === 'rejected' && !mayRetry(answer));
         if (!isDone && refused?.status === 'rejected') throw refused.reason;
-        if (!isDone) await new Promise((resolve) => setTimeout(resolve, lookMs));
+        if (!isDone) await keepAlivePause(this.runtime(), lookMs);
       }
     } finally {
       await calls.close();
@@ -141,8 +159,23 @@ export class NodeWorld {
 
   async close(): Promise<void> {
     for (const node of [...this.running.keys()]) await this.stop(node);
-    rmSync(this.root, { recursive: true, force: true });
+    if (this.#isReal) rmSync(this.root, { recursive: true, force: true });
   }
+}
+
+function memoryMachine(): NodeMachine {
+  const disk = newDisk();
+  const create = () => backendOnDisk(disk, disk.fileSystem, true);
+  return {
+    ...virtualRuntime(),
+    fileSystem: disk.fileSystem,
+    files: backgroundFilesOver(disk.fileSystem),
+    kernel: loadKernel(),
+    lock: async () => async () => undefined,
+    engine: (directory, given) => {
+      return { own: create(), member: create, options: validateOptions(directory, given) };
+    },
+  };
 }
 
 function mayRetry({ reason }: PromiseRejectedResult): boolean {

@@ -1,5 +1,5 @@
 /** Shards that nodes split while clients go on. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
@@ -10,6 +10,7 @@ import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/i
 import { isProbeKey } from '../../../src/storage/state/index.js';
 import type { CommitStream } from '../../../src/store/watch/index.js';
 import { clientOf } from '../../api/server/client-of.js';
+import { virtualClock } from '../../fixtures/virtual-runtime.js';
 import { NodeWorld } from './node-world.js';
 
 const bytes = (text: string) => Buffer.from(text);
@@ -41,7 +42,7 @@ function versionsOf(client: ClientStore, keys: readonly Buffer[]): Promise<numbe
 }
 
 test('no write is lost and none doubled while every shard is split', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   try {
     await world.startAll([1, 2, 3]);
     const client = await clientOf(world);
@@ -92,7 +93,7 @@ test('no write is lost and none doubled while every shard is split', async () =>
 });
 
 test('a shard with the smallest log deletes long keys that have moved', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     await world.startAll([1], { shards: 1, engine: { computeThreads: 1, segmentBytes: 65_536 } });
     const client = await clientOf(world);
@@ -116,7 +117,7 @@ test('a shard with the smallest log deletes long keys that have moved', async ()
 });
 
 test('a clear during splits deletes all, or says that its outcome is unknown', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   try {
     await world.startAll([1, 2, 3]);
     const client = await clientOf(world);
@@ -176,7 +177,7 @@ async function countUp(watch: CommitStream, counts: Map<string, number>, isEnd: 
 }
 
 test('snapshots, watches and their positions outlive splits', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     await world.startAll([1], { shards: 1 });
     const [client, stale] = [await clientOf(world), await clientOf(world)];
@@ -266,7 +267,7 @@ function hinderSplit(put: (name: string, ttlMs: number) => Promise<unknown>) {
 }
 
 test('a split ends an ordered watch, unless it has a sublevel in braces', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     await world.startAll([1], { shards: 1 });
     const [client, reader] = [await clientOf(world), await clientOf(world)];
@@ -301,7 +302,7 @@ test('a split ends an ordered watch, unless it has a sublevel in braces', async 
 });
 
 test('an idle client counts and scrubs the shards that were split meanwhile', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     await world.startAll([1], { shards: 1 });
     const [counting, scrubbing] = [await clientOf(world), await clientOf(world)];
@@ -315,18 +316,23 @@ test('an idle client counts and scrubs the shards that were split meanwhile', as
     assert.ok(job.documentsScanned >= 8, `${job.documentsScanned} were scanned`);
     await counting.space.totals();
     assert.equal([counting.leaders.length, scrubbing.leaders.length], [2, 2]);
+    await Promise.all([counting.close(), scrubbing.close(), fresh.close()]);
   } finally {
     await world.close();
   }
 });
 
 test('a watch gets one del of each value that expires during a split', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   const keysOf = (name: string) => Array.from({ length: 20 }, (_, at) => `brief ${name} ${at}`);
   await world.startAll([1], { shards: 1 });
   const client = await clientOf(world);
   const put = (name: string, ttlMs: number) => {
-    const put = { type: 'put', value: bytes('v'), expiresMs: Date.now() + ttlMs } as const;
+    const put = {
+      type: 'put',
+      value: bytes('v'),
+      expiresMs: virtualClock.wallMs() + ttlMs,
+    } as const;
     return Promise.all(keysOf(name).map((key) => client.write([{ ...put, key: bytes(key) }])));
   };
   const { ended, undo } = hinderSplit(put);
@@ -351,7 +357,7 @@ test('a watch gets one del of each value that expires during a split', async () 
 });
 
 test('a node takes part in a new shard only after it has started the others', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   const resumed = new Deferred<void>();
   try {
     await world.startAll([1, 2, 3]);

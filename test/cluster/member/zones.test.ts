@@ -1,11 +1,11 @@
 /** A cluster that gets zones moves its replicas and fragments, and outlives its largest zone. */
-// long: it starts five nodes twice
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nextPlacement } from '../../../src/protocols/metadata/index.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { clientOf } from '../../api/server/client-of.js';
+import { pass } from '../../fixtures/virtual-runtime.js';
 import { NodeWorld } from './node-world.js';
 
 const nodes = [1, 2, 3, 4, 5];
@@ -40,7 +40,7 @@ async function write(world: NodeWorld, some: readonly Buffer[]): Promise<void> {
 }
 
 test('values from before and after the zones outlive three of five nodes in one zone', async () => {
-  const world = new NodeWorld(5);
+  const world = new NodeWorld(5, 'virtual');
   try {
     await world.startAll(nodes);
     await write(world, keys.slice(0, 8));
@@ -49,7 +49,7 @@ test('values from before and after the zones outlive three of five nodes in one 
     await world.until(() => [4, 5].every((node) => isSettled(world, node)));
     await write(world, keys.slice(8));
     for (let counts: number[] = []; counts.slice(3).join() !== '16,16'; ) {
-      await new Promise(setImmediate);
+      await pass(20);
       counts = await fragmentsOf(world);
     }
     for (const node of [1, 2, 3]) await world.stop(node);

@@ -1,14 +1,19 @@
 /** Sagas in a log whose segments are smaller than the longest record of a saga. */
-// real-time: replicas elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/index.js';
+import { opened, Themis } from '../../../src/api/database/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
+import { clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { virtualClock } from '../../fixtures/virtual-runtime.js';
+
+test.after(keepProcessAlive());
 
 test('a result that does not fit the log fails its step, or parks after the pivot', async () => {
-  const db = await open(temporaryFolder(), { replicas: 3, segmentBytes: 128 * KiB });
+  const open = () => openOnDisk(newDisk(), clusterOptions({ segmentBytes: 128 * KiB }));
+  const db = await opened(new Themis('/cluster', { replicas: 3 }, open, virtualClock));
   try {
     for (const [isPivot, code] of [
       [false, 'THEMIS_SAGA_COMPENSATED'],

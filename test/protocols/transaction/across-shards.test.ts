@@ -1,5 +1,5 @@
 /** Transactions and batches over several shards of a cluster in this process. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
@@ -8,6 +8,7 @@ import { codeOf } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
+import { nextRandom } from '../../fixtures/virtual-runtime.js';
 import { Bank, type BankOptions, whenNothingIsLeft } from './bank.js';
 
 const release = keepProcessAlive();
@@ -96,7 +97,8 @@ async function changeLeaders(options: BankOptions): Promise<void> {
   const bank = new Bank(() => store, 40, options);
   await bank.found();
   let isOver = false;
-  const random = (below: number) => Math.floor(Math.random() * below);
+  const stream = nextRandom().stream('transfers');
+  const random = (below: number) => stream.below(below);
   const client = async (): Promise<void> => {
     while (!isOver) await bank.transfer(random);
   };

@@ -1,17 +1,18 @@
 /** Expiry in a cluster: whoever leads deletes what has expired, and every replica does the same. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nodeFolder } from '../../../../src/cluster/member/index.js';
 import { shardFolder } from '../../../../src/cluster/replica/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeClock } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { groupKey } from '../../../../src/storage/state/records/state-key.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
+import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
-const clock = nodeClock();
+const clock = virtualClock;
 const release = keepProcessAlive();
 test.after(release);
 
@@ -35,15 +36,6 @@ async function haveOne(disk: ClusterDisk): Promise<boolean> {
   return first.split('\n').length === 1 && others.every((other) => other === first);
 }
 
-/** A round of deletes comes within some seconds. */
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  const endMs = performance.now() + 30_000;
-  while (!(await holds())) {
-    assert.ok(performance.now() < endMs, 'it holds in the end');
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-}
-
 test('what was put at one leader is deleted by the next one, on all nodes alike', async () => {
   const disk = newDisk();
   const store = await openOnDisk(disk, clusterOptions());
@@ -55,10 +47,10 @@ test('what was put at one leader is deleted by the next one, on all nodes alike'
   const { cluster } = store;
   const leader = must(cluster.leaderOf(1), 'the shard has a leader').node.self.node;
   await transferLeader(cluster, 1, (leader % 3) + 1);
-  await until(async () => clock.wallMs() >= expiresMs);
+  await until('they have expired', () => clock.wallMs() >= expiresMs);
   assert.is(await store.get(bytes('short3')), undefined);
   assert.is(String(await store.get(bytes('kept'))), 'v');
-  await until(() => haveOne(disk));
+  await until('one value is left', () => haveOne(disk));
   await store.close();
 });
 
@@ -83,8 +75,8 @@ test('nodes whose clocks differ by hours hold the same, whoever leads', async ()
   await put('a day', 24 * hourMs);
   for (const node of [1, 2, 3]) {
     if (leader() !== node) await transferLeader(cluster, 1, node);
-    await until(async () => leader() === node);
-    if (node === 2) await until(() => haveOne(disk));
+    await until('it leads', () => leader() === node);
+    if (node === 2) await until('one value is left', () => haveOne(disk));
   }
   assert.is(await store.get(bytes('half an hour')), undefined);
   assert.is(String(await store.get(bytes('a day'))), 'v');

@@ -1,5 +1,5 @@
 /** A cluster that loses a node, or moves its leaders, while clients write. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';

@@ -1,5 +1,5 @@
 /** A node that serves is never reported as down, and runs one step of an erasure at a time. */
-// real-time: it elects leaders by the real clock
+// virtual-time: whole clusters in memory
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';

@@ -1,5 +1,5 @@
 /** A store with replicas opens on a disk without a free byte, serves reads and takes deletes. */
-// real-time: its nodes elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB, MiB } from '../../../../src/runtime/base/index.js';

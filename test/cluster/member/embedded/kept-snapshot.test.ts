@@ -1,5 +1,5 @@
 /** Over restarts, the log of a replica continues its snapshot, and health reports a gap. */
-// real-time: it elects a leader by the real clock
+// real-time: its first case needs the memory plan, threads and disk of a real store
 import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -9,7 +9,7 @@ import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { until } from '../../../promises/trial.js';
+import { until } from '../../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);

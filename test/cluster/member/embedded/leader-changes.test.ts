@@ -1,5 +1,5 @@
 /** Transactions, watches, expiry and backups go on while the leader of their shard changes. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, Themis } from '../../../../src/api/database/index.js';
@@ -8,6 +8,7 @@ import { must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { pass, virtualClock } from '../../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);
@@ -16,11 +17,16 @@ test.after(release);
 async function openCluster() {
   const disk = newDisk();
   const opened: ClusterStore[] = [];
-  const db = new Themis('/cluster', { replicas: 3 }, async () => {
-    const store = await openOnDisk(disk, clusterOptions(), disk.fileSystem, true);
-    opened.push(store);
-    return store;
-  });
+  const db = new Themis(
+    '/cluster',
+    { replicas: 3 },
+    async () => {
+      const store = await openOnDisk(disk, clusterOptions(), disk.fileSystem, true);
+      opened.push(store);
+      return store;
+    },
+    virtualClock,
+  );
   await db.open();
   const { cluster } = must(opened[0], 'the store is open');
   const leader = async () => (await cluster.whenServed(1)).node;
@@ -42,14 +48,14 @@ test('no increment is lost or refused, and a watch has each once, in order', asy
     for (let i = 0; i < count; i++) {
       await db.transaction(async (tx) => {
         const value = Number((await tx.get('n')) ?? 0) + 1;
-        await new Promise((resolve) => setTimeout(resolve, 1));
+        await pass(1);
         await tx.put('n', `${value}`);
       });
     }
   };
   for (const disturb of [failState, stopLeader]) {
     const running = Promise.all(Array.from({ length: 5 }, () => increments(20)));
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await pass(20);
     await disturb();
     await running;
   }

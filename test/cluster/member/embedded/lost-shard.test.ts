@@ -1,5 +1,5 @@
 /** A shard that no file has any more fails alone, and each step that its messages advise works. */
-// real-time: it elects leaders by the real clock
+// virtual-time: whole clusters in memory
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
@@ -17,7 +17,7 @@ import { discardKeys, versionFloorKey } from '../../../../src/storage/state/inde
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
-import { until } from '../../../promises/trial.js';
+import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);
@@ -33,7 +33,7 @@ async function writtenStore(replicas: 1 | 3, snapshot = takeSnapshots) {
   const open = (more: ThemisOptions = {}) =>
     openOnDisk(disk, clusterOptions({ ...sizes, ...more }));
   const store = await open();
-  await skipLostVersions(store, Date.now());
+  await skipLostVersions(store, virtualClock.wallMs());
   const floor = await store.get(versionFloorKey);
   for (const key of older) await store.put(bytes(key), bytes(padded(key)));
   await snapshot(store);

@@ -2,7 +2,7 @@
  * A fault of one node's state, log or drive costs that node its part and no call an error, and
  * health names the node.
  */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
@@ -13,6 +13,7 @@ import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/databas
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
+import { pass, virtualClock } from '../../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);
@@ -25,9 +26,9 @@ function leaderOf(store: ClusterStore): number {
 }
 
 async function until(what: string, holds: () => boolean): Promise<void> {
-  for (const deadline = performance.now() + 20_000; !holds(); ) {
-    assert.ok(performance.now() < deadline, what);
-    await new Promise((resolve) => setTimeout(resolve, 1));
+  for (const deadline = virtualClock.monotonicMs() + 20_000; !holds(); ) {
+    assert.ok(virtualClock.monotonicMs() < deadline, what);
+    await pass(1);
   }
 }
 

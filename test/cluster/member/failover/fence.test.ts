@@ -1,12 +1,12 @@
 /** A fence in a running cluster with a spare. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteNode } from '../../../../src/network/session/index.js';
 import { nodeStateText } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, MiB, messageOf, must } from '../../../../src/runtime/base/index.js';
-import { nodeTimers } from '../../../../src/runtime/io/index.js';
 import { clientOf } from '../../../api/server/client-of.js';
+import { virtualTimers } from '../../../fixtures/virtual-runtime.js';
 import { NodeWorld } from '../node-world.js';
 
 const key = Buffer.from('film');
@@ -16,7 +16,7 @@ const value = Buffer.alloc(2 * MiB, 'frames');
 function callAs(world: NodeWorld, address: string, node: number): Promise<string> {
   const remote = new RemoteNode({
     number: 0,
-    timers: nodeTimers(),
+    timers: virtualTimers,
     keepAlive: () => () => undefined,
     connect: () => world.land.openSession(address, { node, incarnation: 1, boot: 1 }),
     lost: () => undefined,
@@ -26,7 +26,7 @@ function callAs(world: NodeWorld, address: string, node: number): Promise<string
 }
 
 test('a fenced node is refused; a spare takes over; it returns as a spare', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   const fence = (node: number, isDryRun = false) => {
     return world.change({ kind: 'fence', node, incarnation: 1, isDryRun }).then(() => 'ok', codeOf);
   };

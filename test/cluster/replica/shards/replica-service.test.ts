@@ -1,5 +1,5 @@
 /** A group at a node, as routers call it: only a leader that shows it answers. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ReplicaHost } from '../../../../src/cluster/replica/shards/replica-host.js';

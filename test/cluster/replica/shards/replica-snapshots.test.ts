@@ -12,6 +12,7 @@ import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/databas
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { pass } from '../../../fixtures/virtual-runtime.js';
 import { testProbes } from '../../../simulation/probe-table.js';
 
 const release = keepProcessAlive();
@@ -29,7 +30,7 @@ async function growUntil(
   for (let written = 0; !(await holds()); written++) {
     assert.ok(written < writesMax, 'members have compared their states');
     await put();
-    await new Promise((resolve) => setTimeout(resolve, 1));
+    await pass(1);
   }
 }
 

@@ -1,5 +1,5 @@
 /** A failure in the state of one replica affects that node's part only. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -19,6 +19,7 @@ import { corrupt } from '../../../../src/storage/state/records/state-record.js';
 import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
+import { pass, virtualTimers } from '../../../fixtures/virtual-runtime.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = keepProcessAlive();
@@ -88,7 +89,7 @@ async function write(store: ClusterStore, name: string, count = 50): Promise<voi
 }
 
 async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 1));
+  while (!(await holds())) await pass(1);
 }
 
 function whenRepaired(store: ClusterStore, times = 1): Promise<void> {
@@ -149,7 +150,7 @@ test('states on disks that others keep full are read, also at the next leader', 
   for (const node of [1, 2, 3]) disk.makeDirectory(`/cluster/node-${node}/shards/group-1/state`);
   const other = disk.open('/other', { access: 'read-write', create: true });
   const fill = () => other.truncate(other.size() + disk.space('/').freeBytes);
-  const filling = setInterval(fill, 1).unref();
+  const filling = virtualTimers.every(1, fill);
   fill();
   stores.fail('each', 'write', 'THEMIS_DISK_FULL');
   await store.delete(bytes('k1'));
@@ -164,7 +165,7 @@ test('states on disks that others keep full are read, also at the next leader', 
   }
   assert.is(await store.get(bytes('k2')), undefined);
   assert.is(await keys(), 'k0,k3');
-  clearInterval(filling);
+  filling.cancel();
   other.truncate(0);
   stores.heal();
   await until(() => store.health().verdict === 'healthy');

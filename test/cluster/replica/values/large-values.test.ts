@@ -1,5 +1,5 @@
 /** Large values of a cluster in one process. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';

@@ -1,5 +1,5 @@
 /** Repairs and scrubs that somebody asks a cluster for, in its process and through its nodes. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
@@ -11,6 +11,7 @@ import type { RepairJob } from '../../../../src/storage/blob/index.js';
 import type { RepairRequest } from '../../../../src/store/contract/status.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { pass } from '../../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);
@@ -35,7 +36,7 @@ function outcome({ job }: Ended) {
 }
 
 async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
+  while (!holds()) await pass(5);
 }
 
 /** Deletes fragments of a value at some of the nodes. */

@@ -1,5 +1,5 @@
 /** Streams of large values that are longer than what is kept of them while they are sent. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
@@ -9,6 +9,7 @@ import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index
 import { StreamSource } from '../../../../src/store/writes/stream-source.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { pass } from '../../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);
@@ -38,7 +39,7 @@ async function leaderNode({ cluster }: ClusterStore): Promise<number> {
   for (;;) {
     const leader = cluster.leaderOf(1);
     if (leader !== undefined && leader !== null) return leader.node.self.node;
-    await new Promise((resolve) => setTimeout(resolve, 5));
+    await pass(5);
   }
 }
 

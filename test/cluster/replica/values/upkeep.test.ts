@@ -1,5 +1,5 @@
 /** What becomes of fragments that are lost, damaged, or named by nothing. */
-// real-time: it changes leaders, and elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,16 +11,12 @@ import { unmetered } from '../../../../src/runtime/background/index.js';
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
-import {
-  type Clock,
-  keepProcessAlive,
-  nodeClock,
-  nodeTimers,
-} from '../../../../src/runtime/io/index.js';
+import { type Clock, keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import { defineRepairMetrics } from '../../../../src/storage/blob/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { backgroundOn } from '../../../doubles/index.js';
+import { pass, virtualClock, virtualTimers } from '../../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);
@@ -42,15 +38,15 @@ function upkeepOf(store: ClusterStore, fragments: LocalFragments, clock: Clock):
     unnamed: (values) => unnamedAt(store.leaders, values),
     clock,
     events: new EventLog(clock),
-    timers: nodeTimers(),
+    timers: virtualTimers,
     metrics: defineRepairMetrics(new MetricsArena(), 'test'),
-    background: backgroundOn({ clock, timers: nodeTimers() }),
+    background: backgroundOn({ clock, timers: virtualTimers }),
     scrubBytesPerSecond: MiB,
   });
 }
 
 async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 5));
+  while (!(await holds())) await pass(5);
 }
 
 async function isWhole(store: ClusterStore): Promise<boolean> {
@@ -83,7 +79,7 @@ test('a damaged fragment is found and made anew', async () => {
   disk.fileSystem.flipBit(volume, 64 * KiB, 4);
   assert.ok(value.equals(must(await store.get(key), 'it is read around')));
   for (const fragments of fragmentsOf(store)) {
-    const steps = upkeepOf(store, fragments, nodeClock()).scrub(
+    const steps = upkeepOf(store, fragments, virtualClock).scrub(
       must(fragments.opened, 'open'),
       0,
       unmetered,
@@ -164,7 +160,7 @@ test('how many more fragments may be lost is told while there are too few nodes'
 
 test('fragments that no write names are deleted after their time', async () => {
   let laterMs = 0;
-  const { monotonicMs, wallMs } = nodeClock();
+  const { monotonicMs, wallMs } = virtualClock;
   const clock = { monotonicMs: () => monotonicMs() + laterMs, wallMs };
   const disk = newDisk();
   const store = await openOnDisk(disk, clusterOptions(), disk.fileSystem, false, () => clock);

@@ -1,5 +1,5 @@
 /** Large values that can lose fewer nodes than the logs of their shards. */
-// real-time: elections must end before the deadlines of its calls
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
