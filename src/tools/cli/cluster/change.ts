@@ -3,7 +3,8 @@ import { isThemisError, ThemisError, usageError } from '../../../runtime/base/in
 import { judge } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { awaitChange } from './await-change.js';
-import { changeCluster, drainNode, fenceNode, readReport } from './read.js';
+import { changeCluster, drainNode, fenceNode } from './change-requests.js';
+import { readReport } from './read.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { command, words } = context;

@@ -6,7 +6,7 @@ import { CertificateFolder, type Role, roles } from '../../../network/security/i
 import { harmless, isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
-import { changeCluster, drainNode, fenceNode } from '../cluster/read.js';
+import { changeCluster, drainNode, fenceNode } from '../cluster/change-requests.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
