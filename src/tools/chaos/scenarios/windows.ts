@@ -9,7 +9,6 @@ import { numberOfNode } from '../rig/own-cluster.js';
 import { committingAt } from '../workloads/commits.js';
 import { firstShards } from '../workloads/first-shards.js';
 import { holders, makeEveryCall, splitShard, splitsMax } from './operations.js';
-import { PausedWindow } from './paused-window.js';
 import { killed, stopped } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
@@ -218,3 +217,41 @@ export const windowScenarios: readonly ChaosScenario[] = [
     isSpread: true,
   },
 ];
+
+/** Keeps a short window of a protocol open in all nodes, at its breakpoint. */
+class PausedWindow {
+  readonly point: Breakpoint;
+  readonly #stage: Stage;
+  /** The hits of probes before the window. */
+  readonly #earlierHits: number;
+
+  /** From now on, nodes wait at the point. */
+  constructor(stage: Stage, point: Breakpoint) {
+    this.point = point;
+    this.#stage = stage;
+    this.#earlierHits = stage.site.hits.length;
+    stage.site.setBreakpoint(point, true);
+  }
+
+  /** The node of each step that has waited at the point, in order. */
+  get holders(): string[] {
+    const prefix = `${this.point} at `;
+    const hits = this.#stage.site.hits.slice(this.#earlierHits);
+    return hits.filter((hit) => hit.startsWith(prefix)).map((hit) => hit.slice(prefix.length));
+  }
+
+  /** Resolves with the newest node at the point, other than `former`; null if none gets there. */
+  async reached(former?: string): Promise<string | null> {
+    const newest = () => this.holders.findLast((host) => host !== former) ?? null;
+    await this.#stage.site.comesTrue(() => newest() !== null);
+    return newest();
+  }
+
+  release(): void {
+    this.#stage.site.setBreakpoint(this.point, false);
+  }
+
+  [Symbol.dispose](): void {
+    this.release();
+  }
+}

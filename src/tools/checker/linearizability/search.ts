@@ -7,7 +7,7 @@
  * is equivalent to never taking effect. Read-only operations are placed as soon as they fit,
  * without backtracking: if any valid order exists from here, one exists that begins with them.
  */
-import { BitSet } from './bit-set.js';
+import { BitSet, type BitSetCopy } from './bit-set.js';
 import { EntryList } from './entry-list.js';
 import {
   isObservation,
@@ -16,7 +16,6 @@ import {
   refused,
   step,
 } from './key-value-model.js';
-import { Visited } from './visited.js';
 
 export interface SearchResult {
   readonly kind: 'found' | 'impossible' | 'given-up';
@@ -164,4 +163,42 @@ class SearchPath {
     this.#longestCount = this.#answeredCount;
     this.#common = this.#entries.length;
   }
+}
+
+interface VisitedNode {
+  readonly answered: BitSetCopy;
+  readonly open: BitSetCopy;
+  readonly state: KeyValue;
+  readonly next: VisitedNode | undefined;
+}
+
+/**
+ * The visited configurations: the placed answered operations, the state, and the open operations
+ * used. The search skips a configuration that was visited with the same open operations or a subset
+ * of them, since open operations are optional.
+ */
+class Visited {
+  readonly #places = new Map<number, VisitedNode>();
+
+  /** Marks a configuration as visited; false if it, or one that subsumes it, already was. */
+  add(answered: BitSet, open: BitSet, state: KeyValue): boolean {
+    const hash = answered.hash ^ Math.imul(hashOf(state), 0x01000193);
+    const chain = this.#places.get(hash);
+    for (let place = chain; place !== undefined; place = place.next) {
+      const isSame = place.state === state && answered.isEqualTo(place.answered);
+      if (isSame && open.includes(place.open)) return false;
+    }
+    this.#places.set(hash, { answered: answered.copy(), open: open.copy(), state, next: chain });
+    return true;
+  }
+}
+
+/** FNV-1a over the UTF-16 units of a value. */
+function hashOf(state: KeyValue): number {
+  if (state === null) return 0x9e3779b9;
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < state.length; at++) {
+    hash = Math.imul(hash ^ state.charCodeAt(at), 0x01000193);
+  }
+  return hash;
 }

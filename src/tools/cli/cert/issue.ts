@@ -8,6 +8,7 @@ import {
   identityOf,
   identityText,
   type Role,
+  revocationIn,
   roles,
   subjectNamesOf,
   sublevelPattern,
@@ -33,11 +34,11 @@ import {
   readCertificates,
   readText,
   revokedHeader,
+  withLines,
   writeFiles,
 } from './certificate-files.js';
 import { type Issued, issueCertificate } from './issue-certificate.js';
 import { readAuthority } from './read-authority.js';
-import { sharedFiles } from './shared-files.js';
 
 const nodes = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 const clientName = 'admin';
@@ -255,4 +256,42 @@ function hostsIn(text: string): string[] {
   const wrong = hosts.find((host) => isIP(host) === 0 && !hostPattern.test(host));
   if (wrong === undefined) return hosts;
   throw usageError(`--hosts: "${wrong}" is no host name and no address`);
+}
+
+/**
+ * The files that the folder of a new certificate gets from the folder of its CA.
+ *
+ * Returns new contents by name, for files that change. CAs and revocations are added to those that
+ * `target` has; its own `identities` stay as they are.
+ */
+function sharedFiles(
+  fileSystem: FileSystem,
+  source: string,
+  target: string,
+): Readonly<Record<string, string>> {
+  const files: Record<string, string> = {};
+  const update = (name: string, initial: string | null, added: (kept: string) => string[]) => {
+    const kept = readText(fileSystem, join(target, name));
+    const text = kept === null ? initial : withLines(kept, added(kept));
+    if (text !== null && text !== kept) files[name] = text;
+  };
+  const given = (name: string): string | null => readText(fileSystem, join(source, name));
+  update('ca.crt', given('ca.crt'), () => {
+    const pemsIn = (folder: string) =>
+      readCertificates(fileSystem, join(folder, 'ca.crt')).map(String);
+    const trusted = new Set(pemsIn(target));
+    return pemsIn(source).filter((pem) => !trusted.has(pem));
+  });
+  const revoked = given('revoked') ?? revokedHeader;
+  update('revoked', revoked, (kept) => {
+    const listed = new Set(kept.split('\n').map(revocationIn));
+    // A malformed line is copied, so that the check of the folder refuses it.
+    const isNew = (line: string): boolean => {
+      const entry = revocationIn(line);
+      return entry === null ? /^\s*[^\s#]/.test(line) : !listed.has(entry);
+    };
+    return revoked.split('\n').flatMap((line) => (isNew(line) ? [`${line}\n`] : []));
+  });
+  update('identities', given('identities'), () => []);
+  return files;
 }

@@ -6,13 +6,12 @@
  * The first signal lets the node transfer its leaderships, within a limit; the second exits the
  * process at once, which is as safe as any crash.
  */
-
 import { adminApis, nodePages } from '../../../api/server/index.js';
 import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/member/index.js';
 import type { CallFailure } from '../../../network/frames/index.js';
 import { harmless, hostPortOf, messageOf, must } from '../../../runtime/base/index.js';
 import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
-import type { ThemisEvent } from '../../../runtime/events/index.js';
+import { type EventLevel, isAtLeast, type ThemisEvent } from '../../../runtime/events/index.js';
 import {
   alignedTimers,
   type HttpServer,
@@ -24,7 +23,6 @@ import type { CommandContext } from '../common/command.js';
 import { untilSignal } from '../common/with-store.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
-import { type Report, reportEvent, reporter } from './events.js';
 import { failoverOptions } from './failover-flags.js';
 import { keepMove, keepSettings } from './last-settings.js';
 import { httpAddress, nodeOptions } from './options.js';
@@ -203,4 +201,34 @@ async function drain(
       { event: 'drain ended', level: 'warn' },
       'Not everything was handed over, or read by clients, in time.',
     );
+}
+
+interface ReportedEvent {
+  /** Stable, for programs. */
+  readonly event: string;
+  /** Default: `info`. */
+  readonly level?: EventLevel;
+  readonly [detail: string]: unknown;
+}
+
+type Report = (event: ReportedEvent, text: string) => void;
+
+/** Output of a running node: lines for people, or one JSON object a line (`--log json`). */
+function reporter({ terminal, isJson, environment, settings }: CommandContext): Report {
+  const least = settings.text('logLevel') as EventLevel;
+  return ({ level = 'info', ...event }, text) => {
+    if (!isAtLeast(level, least)) return;
+    const time = new Date(environment.clock.wallMs()).toISOString();
+    const line = isJson
+      ? JSON.stringify({ time, level, ...event, message: event['message'] ?? text })
+      : `${time.slice(0, 19)}Z ${text}`;
+    terminal.log(`${line}\n`);
+  };
+}
+
+const prefixes = { debug: 'debug: ', info: '', warn: 'warning: ', error: 'error: ' } as const;
+
+function reportEvent(report: Report, recorded: ThemisEvent): void {
+  const { level, event, node, message, details } = recorded;
+  report({ event, level, node, message, ...details }, prefixes[level] + message);
 }

@@ -7,11 +7,10 @@
  *   POST /api/plan     ConsoleAction         describes the consequences
  *   POST /api/run      { plan }              starts the action of a plan
  */
-import { join } from 'node:path';
-import { MiB, must, ThemisError } from '../../../runtime/base/index.js';
+import { isAbsolute, join } from 'node:path';
+import { MiB, must, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { nodeBackgroundFiles, packageFolder, type Timers } from '../../../runtime/io/index.js';
-import type { ConsoleViews } from '../model.js';
-import { actionOf, textIn } from './action-input.js';
+import type { ConsoleAction, ConsoleViews } from '../model.js';
 import { ConsoleActions, type ConsoleActionsDeps } from './actions.js';
 import { type ConsoleReply, type ConsoleRequest, jsonReply, listenOnLoopback } from './http.js';
 import { BrowserLogins } from './logins.js';
@@ -88,4 +87,47 @@ export async function serveConsole(deps: ConsoleDeps): Promise<RunningConsole> {
       await actions.close();
     },
   };
+}
+
+type JsonFields = Readonly<Record<string, unknown>>;
+
+/** Validates the action in the body of a request. Throws THEMIS_USAGE. */
+function actionOf(body: JsonFields): ConsoleAction {
+  const { kind } = body;
+  const number = (name: string): number => {
+    const value = body[name];
+    if (typeof value === 'number' && Number.isSafeInteger(value) && value > 0) return value;
+    throw usageError(`"${name}" must be a whole number from 1 on.`);
+  };
+  switch (kind) {
+    case 'drain':
+    case 'leave':
+    case 'stay':
+    case 'fence':
+      return { kind, node: number('node') };
+    case 'move':
+      return { kind, shard: number('shard'), from: number('from'), to: number('to') };
+    case 'split':
+      return { kind, shard: number('shard') };
+    case 'repair':
+    case 'scrub':
+      return { kind };
+    case 'resolve':
+    case 'resume':
+      return { kind, id: textIn(body, 'id') };
+    case 'backup': {
+      const folder = textIn(body, 'folder');
+      if (isAbsolute(folder) && !folder.includes('\0')) return { kind, folder };
+      throw usageError('Give the folder as a path that begins with /.');
+    }
+    default:
+      throw usageError(`There is no action ${JSON.stringify(kind)}.`);
+  }
+}
+
+/** Throws THEMIS_USAGE. */
+function textIn(body: JsonFields, name: string): string {
+  const value = body[name];
+  if (typeof value === 'string' && value !== '') return value;
+  throw usageError(`"${name}" must be a string that is not empty.`);
 }
