@@ -8,25 +8,23 @@
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { sumOfReports } from '../../storage/blob/index.js';
-import type {
-  ClusterReport,
-  GroupHealth,
-  Health,
-  HealthReport,
-  NodeHealth,
-  ReportedFinding,
-  SingleReport,
+import {
+  type ClusterReport,
+  type GroupHealth,
+  type Health,
+  type HealthReport,
+  type NodeHealth,
+  type ReportedFinding,
+  type SingleReport,
+  sumOfAudits,
 } from '../contract/index.js';
-import { sumOfAudits } from '../contract/index.js';
 import { clusterActivities, repairActivities } from './activities.js';
 import { awaitedForValues, blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { caveatsOf } from './caveats.js';
 import { findingSentence, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
 import { legacyFinding } from './legacy.js';
-import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes, silenceOf } from './node-health.js';
-import { lackOfNodes, replicaCaveats } from './replica-count.js';
 import { capitalized, groupsName, named, plural } from './words.js';
 import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.js';
 
@@ -228,4 +226,42 @@ function unequalLogs({ nodes }: ClusterReport): string[] {
     `The nodes have unequal segmentBytes (${sizes}), and a long write ends those that it ` +
       'does not fit. Empty the folder of each odd one in turn, and start it with the common size.',
   ];
+}
+
+/**
+ * The directory reaches nodes and clients at different times. A judge with an old copy would take a
+ * replica that was given up for one that is missing, so it uses the newest copy in the reports.
+ */
+function withNewestDirectory(cluster: ClusterReport): ClusterReport {
+  const [newest] = cluster.nodes
+    .flatMap(({ report }) => report?.directory ?? [])
+    .sort((a, b) => b.revision - a.revision);
+  if (newest === undefined) return cluster;
+  const placed = new Map(newest.placed.map(([shard, ...nodes]) => [shard, nodes]));
+  return {
+    ...cluster,
+    replicasWanted: newest.replicasWanted,
+    nodes: cluster.nodes.map((one) => {
+      return { ...one, ...newest.departing.find(({ node }) => node === one.node) };
+    }),
+    shards: cluster.shards.map((one) => ({ ...one, nodes: placed.get(one.shard) ?? one.nodes })),
+  };
+}
+
+/** Three replicas are only a default, so a cluster of one or two nodes gets no finding. */
+function lackOfNodes(cluster: ClusterReport): string[] {
+  const wanted = replicasWantedIn(cluster);
+  const { length } = cluster.nodes.filter(({ isSpare }) => !isSpare);
+  if (wanted === limits.replicasDefault || length >= wanted) return [];
+  const advice = 'add nodes, or run themis cluster replicas 3';
+  return [`${wanted} replicas need ${wanted} nodes, and the cluster has ${length}: ${advice}.`];
+}
+
+/** A cluster that was given five replicas promises to survive the loss of two nodes. */
+function replicaCaveats(cluster: ClusterReport): string[] {
+  if (replicasWantedIn(cluster) === limits.replicasDefault) return [];
+  const narrow =
+    'Some large values were written with one fragment of parity, and can lose only one node. ' +
+    'Write them again.';
+  return parityOf(cluster) === 1 ? [narrow] : [];
 }
