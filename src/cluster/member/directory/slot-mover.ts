@@ -14,7 +14,6 @@
  * Invariant: pages and changes are written in the order in which they were read. So no page
  * overwrites a change that is newer than the page.
  */
-
 import {
   type ClusterDirectory,
   generationOf,
@@ -32,6 +31,7 @@ import {
 import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.js';
 import {
   breakAt,
+  compareBytes,
   harmless,
   isThemisError,
   must,
@@ -48,10 +48,9 @@ import {
   staysWithShard,
   versionFloorKey,
 } from '../../../storage/state/index.js';
-import type { SlotMoves, SlotPage } from '../../../store/contract/index.js';
+import type { SlotMoves, SlotPage, SplitReport } from '../../../store/contract/index.js';
 import type { WriteOperation } from '../../../store/writes/index.js';
 import { SessionWriter, type ShardLeader } from '../../router/index.js';
-import { SplitProgress } from './split-progress.js';
 
 export interface SlotMoverDeps {
   readonly kernel: Kernel;
@@ -401,4 +400,55 @@ function isSame([, a, aMs]: StoreEntry, [, b, bMs]: StoreEntry): boolean {
 function takenOver(): ThemisError {
   const message = 'Another node has taken up the move of slots; it goes on there.';
   return new ThemisError('THEMIS_NOT_LEADER', message);
+}
+
+/** Each milestone has this many times the keys of the previous one, which bounds their number. */
+const milestoneFactor = 1.02;
+
+/**
+ * Counts the keys of one attempt of a split, as they are copied and then deleted.
+ *
+ * Invariant: `keys` never exceeds `total`.
+ */
+class SplitProgress {
+  #phase: SplitReport['phase'] = 'copying';
+  #keys = 0;
+  #total: number | null = null;
+  /** The keys that were copied up to some keys. A deleted page reports only where it ends. */
+  readonly #milestones: { readonly upTo: Uint8Array; readonly keys: number }[] = [];
+
+  get report(): Pick<SplitReport, 'phase' | 'keys' | 'total'> {
+    const total = this.#total === null ? null : Math.max(this.#total, this.#keys);
+    return { phase: this.#phase, keys: this.#keys, total };
+  }
+
+  /** The part of the whole split that is done. Both phases read every key of the shard. */
+  get part(): number {
+    const { keys, total, phase } = this.report;
+    return ((phase === 'clearing' ? 1 : 0) + (total ? keys / total : 0)) / 2;
+  }
+
+  expect(keys: number): void {
+    this.#total = Math.round(keys);
+  }
+
+  /** `upTo` is the end of the page; null after the last. */
+  copied(keys: number, upTo: Uint8Array | null): void {
+    this.#keys += keys;
+    if (upTo === null) this.#total = this.#keys;
+    else if (this.#keys > milestoneFactor * (this.#milestones.at(-1)?.keys ?? 0)) {
+      // A copy, because the key is a view of its whole page.
+      this.#milestones.push({ upTo: Uint8Array.from(upTo), keys: this.#keys });
+    }
+  }
+
+  beginClearing(): void {
+    this.#phase = 'clearing';
+    this.#keys = 0;
+  }
+
+  cleared(upTo: Uint8Array | null): void {
+    if (upTo === null) this.#keys = this.#total ?? 0;
+    else this.#keys = this.#milestones.findLast((m) => compareBytes(m.upTo, upTo) <= 0)?.keys ?? 0;
+  }
 }

@@ -1,9 +1,13 @@
 /** The ShardService of a replica in this process. */
-
 import { shardNumber, shownVersion } from '../../../protocols/metadata/index.js';
 import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { harmless, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.js';
+import {
+  harmless,
+  isThemisError,
+  type KeyRange,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { SlicePace } from '../../../runtime/io/index.js';
 import { kinds } from '../../../runtime/slo/index.js';
@@ -59,7 +63,6 @@ import {
   type WriteOperation,
   type WriteThrottle,
 } from '../../../store/writes/index.js';
-import { backgroundScan } from './background-scan.js';
 import {
   claimOf,
   type LeaderValues,
@@ -695,4 +698,25 @@ function pauseOver(limitMs: number): ThemisError {
 function lagging(leader: number | null): ThemisError {
   const message = 'This replica has not applied what the read asks for; the leader has.';
   return new ThemisError('THEMIS_NOT_LEADER', message, undefined, { leader: leader ?? undefined });
+}
+
+/**
+ * Makes a scan background work of the node that serves it: that of a backup, export or archive.
+ *
+ * The first page never waits, because internal lookups of a few keys carry the same flag.
+ */
+function backgroundScan(cursor: StoreCursor, background: BackgroundScheduler): StoreCursor {
+  const passes = new Set<BackgroundPass>();
+  let pages = 0;
+  const paced = readThrough(cursor, (read) => {
+    if (pages++ === 0) return read();
+    const pass = background.begin('backup', { passMs: limits.backgroundPageMs });
+    passes.add(pass);
+    return pass.step(read).finally(() => passes.delete(pass));
+  });
+  const close = (): Promise<void> => {
+    for (const pass of passes) pass.end();
+    return cursor.close();
+  };
+  return { ...paced, close };
 }

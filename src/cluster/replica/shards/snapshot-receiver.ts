@@ -5,7 +5,6 @@
  * No other member has the same tables. So when their sender is gone, the receiver installs those
  * that it has as a salvaged state, and takes the keys of the others from peers (range-repair.ts).
  */
-
 import {
   decodeMembership,
   type GroupEvent,
@@ -15,6 +14,7 @@ import {
 import {
   assert,
   bufferOf,
+  compareKeys,
   harmless,
   invalidMessage,
   isThemisError,
@@ -23,11 +23,24 @@ import {
   SerialQueue,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { pause, unlessRefused, withFile, writeWhole } from '../../../runtime/io/index.js';
+import {
+  type Clock,
+  pause,
+  unlessRefused,
+  withFile,
+  writeWhole,
+} from '../../../runtime/io/index.js';
+import { bytesOfFiles } from '../../../storage/tables/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
-import { copyPath, type FilePart, partAt, type TableList } from '../../../store/core/index.js';
+import {
+  copyPath,
+  type FilePart,
+  type MissingTable,
+  partAt,
+  type TableList,
+} from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
-import { ContinuedCopy } from './continued-copy.js';
+import { CopyProgress } from './copy-progress.js';
 import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.js';
 
 export interface SnapshotReceiverOptions
@@ -272,5 +285,25 @@ export class SnapshotReceiver {
       throw invalidMessage('The head of a snapshot', 'it lacks the members or the sessions');
     }
     return { index, entryBallot, chain, membership: decodeMembership(members, kernel), sessions };
+  }
+}
+
+/** The progress of a copy that has lost its sender, and takes the rest as ranges from peers. */
+class ContinuedCopy {
+  readonly progress: CopyProgress;
+  readonly #totalBytes: number;
+  #missing: readonly MissingTable[];
+
+  constructor(missing: readonly MissingTable[], totalBytes: number, clock: Clock) {
+    this.progress = new CopyProgress('bytes', clock);
+    this.#totalBytes = totalBytes;
+    this.#missing = missing;
+    this.fetched(new Uint8Array(0));
+  }
+
+  /** Ranges arrive in ascending order. A table counts when they have passed its last key. */
+  fetched(to: Uint8Array): void {
+    this.#missing = this.#missing.filter(({ last }) => compareKeys(last, to) >= 0);
+    this.progress.note(this.#totalBytes - bytesOfFiles(this.#missing), this.#totalBytes);
   }
 }

@@ -10,11 +10,11 @@
  * `unnamedValueMs`. A write is refused unless its value is kept, so the log never refers to deleted
  * fragments. A new leader first locates the fragments, and then keeps the value.
  */
-
 import { assert, groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
 import { type Clock, keepAlivePause } from '../../../runtime/io/index.js';
 import {
+  type BlobDevices,
   type BlobNames,
   BlobPins,
   BlobWrites,
@@ -28,11 +28,13 @@ import {
   readInChunks,
   SharedSlab,
   type StripeRange,
+  SyncReader,
   slotBytes,
   strideOf,
   stripeCount,
   stripeLength,
 } from '../../../storage/blob/index.js';
+import type { DeviceSet } from '../../../storage/device/index.js';
 import type {
   BusyValues,
   FragmentNode,
@@ -52,11 +54,10 @@ import {
 } from './cluster-code.js';
 import { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
 import { countPresent, FragmentSearch } from './fragment-search.js';
-import type { LocalFragments } from './local-fragments.js';
+import { LocalFragments } from './local-fragments.js';
 import { nodesAsDevices } from './nodes-as-devices.js';
 import { RecentValues } from './recent-values.js';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
-import { readSync } from './sync-values.js';
 
 export interface ClusterValuesDeps {
   readonly backend: Backend;
@@ -204,9 +205,27 @@ export class ClusterValues implements ValueService, ServedValues {
     if (!this.#isClosed && this.isKept(this.#decode(manifest).blob)) this.remove([manifest]);
   }
 
-  readSync(manifest: Uint8Array): Buffer {
+  /**
+   * For a cluster whose nodes are all in this process. Throws THEMIS_BLOB_LOST, and
+   * THEMIS_VALUE_TOO_LARGE for a value that is too long for one buffer.
+   */
+  readSync(bytes: Uint8Array): Buffer {
     const { backend, clusterId, nodes } = this.#deps;
-    return readSync({ backend, clusterId, nodes, slab: this.#slab }, manifest);
+    const manifest = decodeManifest(backend.kernel.kernel, bytes);
+    const reader = new SyncReader({
+      devices: allDevices(nodes()),
+      fileSystem: backend.fileSystem,
+      kernel: backend.kernel.kernel,
+      coding: backend.coding().kernel,
+      clusterId,
+      slab: this.#slab,
+      damaged: () => undefined,
+    });
+    try {
+      return reader.read(manifest, 0, manifest.length);
+    } finally {
+      reader.close();
+    }
   }
 
   /** Counts the fragments of a value on nodes that answer. */
@@ -396,4 +415,37 @@ class ValueNames implements BlobNames {
     this.#ms = ms;
     this.#count = 0;
   }
+}
+
+/** Upper bound of the devices of one node. */
+const devicesOfNode = 2 ** 20;
+
+/**
+ * Presents the devices of all nodes as one set. A device's number includes the index of its node.
+ */
+function allDevices(
+  nodes: readonly FragmentNode[],
+): Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'> {
+  const sets = nodes.flatMap((node): DeviceSet[] => {
+    const devices = node instanceof LocalFragments ? node.opened : null;
+    return devices === null ? [] : [devices];
+  });
+  const setOf = (device: number): DeviceSet => {
+    return must(sets[Math.floor(device / devicesOfNode)], 'the device of a place');
+  };
+  return {
+    locate: (blob, stripe, number) => {
+      for (const [at, devices] of sets.entries()) {
+        const place = devices.locate(blob, stripe, number);
+        if (place !== null) return { ...place, device: at * devicesOfNode + place.device };
+      }
+      return null;
+    },
+    readPlace: (place) => {
+      return setOf(place.device).readPlace({ ...place, device: place.device % devicesOfNode });
+    },
+    reportReadFailure: (device, code, why) => {
+      setOf(device).reportReadFailure(device % devicesOfNode, code, why);
+    },
+  };
 }
