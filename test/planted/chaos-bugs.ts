@@ -412,7 +412,7 @@ const readShards: readonly ChaosBug[] = [
   {
     name: 'chaos: percolator does not write the fence of a lease back',
     file: 'src/api/database/run-transaction.js',
-    find: 'operations.push(...(this.#writes?.fences ?? []).map(fenceWrite));',
+    find: 'operations.push(...(this.#latest?.writes.fences ?? []).map(fenceWrite));',
     replace: ';',
     words: 'no-faults',
     checks: ['leases'],

@@ -29,12 +29,12 @@ import {
   keptKey,
   noSignal,
   ownOptions,
-  type RepeatedRun,
+  plainWrites,
+  RepeatedRun,
   readsBy,
   runOwnTransaction,
   sendCommit,
 } from '../level/index.js';
-import { CallbackRuns } from './callback-runs.js';
 import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
@@ -104,7 +104,7 @@ function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
 
 const ignore = (): void => undefined;
 
-/** One call of `transaction`. Invariant: `#writes` belongs to the latest run of the callback. */
+/** One call of `transaction`. Invariant: `#guard` belongs to the latest run of the callback. */
 class RunningTransaction<K, V, T> implements LeanWork<T> {
   readonly #call: TransactionCall<K, V, T>;
   readonly #store: PublicStore;
@@ -113,8 +113,12 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   readonly #outer: CallbackScope | null;
   /** The repeated run of another transaction, if its callback makes this call. */
   readonly #caller: RepeatedRun | null;
-  readonly #runs: CallbackRuns;
-  #writes: CallbackWrites | null = null;
+  readonly #plainWritesAtStart: number;
+  #runs = 0;
+  #latest: CallbackRun | null = null;
+  #guard: RepeatedRun | null = null;
+  /** Shared by the guards of all runs. */
+  #suspects: Map<string, Attempt> | null = null;
   /** The run of a lean attempt. */
   #first: CallbackRun | null = null;
   #sending = noSignal;
@@ -129,7 +133,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     this.#terms = checkedCall(call);
     this.#isolation = commitProtocols[this.#terms.protocol].isolation;
     this.#outer = outerScope(transactions);
-    this.#runs = new CallbackRuns(transactions, this.#isolation === 'serializable');
+    this.#plainWritesAtStart = plainWrites();
     this.#caller = callingRun(transactions);
   }
 
@@ -150,12 +154,12 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
 
   resolve(result: T): void {
     try {
-      this.#writes?.committed();
+      this.#latest?.writes.committed();
       this.#resolve(result);
     } catch (error) {
       this.#reject(error);
     }
-    this.#runs.end();
+    this.#endRun();
   }
 
   reject(error: unknown): void {
@@ -166,7 +170,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     committed.then(
       (result) => this.resolve(result),
       (error: unknown) => {
-        this.#runs.end();
+        this.#endRun();
         this.#reject(error);
       },
     );
@@ -178,13 +182,13 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
 
   #start(): Promise<T> {
     const { budget } = this.#terms;
-    const attemptsMax = budget.attemptsMax - this.#runs.count;
+    const attemptsMax = budget.attemptsMax - this.#runs;
     return this.#store.transactions.run(this.general(), { ...budget, attemptsMax });
   }
 
   /** Runs the transaction again if a clear has refused its commit; throws any other error. */
   async #again(error: unknown, wasRetried: boolean): Promise<T> {
-    if (this.#runs.count >= this.#terms.budget.attemptsMax) throw error;
+    if (this.#runs >= this.#terms.budget.attemptsMax) throw error;
     const retried = this.#store.order.retry(error, () => this.#start(), wasRetried);
     return retried.catch((next: unknown) => this.#again(next, true));
   }
@@ -234,15 +238,46 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     const { transactions, arbitration } = this.#store;
     const scope = new CallbackScope(transactions, attempt, this.#outer);
     const writes = new CallbackWrites(attempt, this.#call.clock, arbitration);
-    this.#writes = writes;
-    this.#runs.begin(scope, writes);
+    const run = { scope, writes, isolation: this.#isolation };
+    const before = this.#latest;
+    this.#endRun();
+    this.#runs++;
+    this.#latest = run;
+    if (before !== null) this.#guard = this.#guardFor(run, before);
     this.#call.records?.begin(scope);
-    return { scope, writes, isolation: this.#isolation };
+    return run;
+  }
+
+  /**
+   * Without plain writes, only a nested transaction can be the callback's own write. That cause is
+   * rare, so contended transactions pay for the guard late.
+   */
+  #guardFor({ scope, writes }: CallbackRun, before: CallbackRun): RepeatedRun | null {
+    const hasPlainWrites = plainWrites() !== this.#plainWritesAtStart;
+    if (!hasPlainWrites && this.#runs <= limits.optimisticAttemptsMax) return null;
+    this.#suspects ??= new Map();
+    return new RepeatedRun({
+      transactions: this.#store.transactions,
+      isSerializable: this.#isolation === 'serializable',
+      attempt: scope.attempt,
+      before: before.scope.attempt,
+      suspects: this.#suspects,
+      isCertain: () => scope.isCurrent,
+      refused: (error) => writes.refuse(error),
+    });
+  }
+
+  #endRun(): void {
+    this.#latest?.scope.closeIterators();
+    this.#guard?.end();
+    this.#guard = null;
   }
 
   #callBack(run: CallbackRun): Promise<T> | T {
     const { db, callback } = this.#call;
-    return this.#runs.run(run.scope, callback, new Transaction(db, run));
+    const tx = new Transaction(db, run);
+    if (this.#guard === null) return run.scope.run(callback, tx);
+    return this.#guard.run(() => run.scope.run(callback, tx));
   }
 
   /** Keeps an error of the callback's own out of the objectives, and returns it. */
@@ -264,7 +299,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     if (operations.length === 0) return attempt.commit(operations);
     this.#caller?.checkKeys(operations);
     if (this.#isolation !== 'serializable') {
-      operations.push(...(this.#writes?.fences ?? []).map(fenceWrite));
+      operations.push(...(this.#latest?.writes.fences ?? []).map(fenceWrite));
     }
     const send = () => sendCommit(this.#sending, () => attempt.commit(operations));
     return this.#store.order.commit(operations, send);

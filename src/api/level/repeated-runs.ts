@@ -44,7 +44,7 @@ export function callingRun(transactions: Transactions): RepeatedRun | null {
   return run?.deps.transactions === transactions ? run : null;
 }
 
-export interface RepeatedRunDeps {
+interface RepeatedRunDeps {
   readonly transactions: Transactions;
   /** The attempt of this run, and that of the run before it. */
   readonly attempt: Attempt;
