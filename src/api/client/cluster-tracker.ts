@@ -4,17 +4,15 @@ import type { KnownCluster } from '../../network/rpc/index.js';
 import { assert, isThemisError, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { NodeFinder } from './node-finder.js';
 
-export interface ClusterTrackerDeps {
-  readonly timers: Timers;
-  /** Asks any node; after the first answer, any node of the same cluster. */
-  readonly describe: () => Promise<KnownCluster>;
-  readonly changed: (description: KnownCluster) => void;
-}
+/** `describe` asks any node; after the first `update`, any node of the same cluster. */
+type ClusterSource = Pick<NodeFinder, 'describe' | 'update'>;
 
 /** Invariants: the revision only rises, the cluster id stays, and one query runs at a time. */
 export class ClusterTracker {
-  readonly #deps: ClusterTrackerDeps;
+  readonly #finder: ClusterSource;
+  readonly #timers: Timers;
   readonly #regular: TimerHandle;
   #asking: Promise<ThemisError | null> | null = null;
   #newest: KnownCluster;
@@ -22,16 +20,17 @@ export class ClusterTracker {
   #isClosed = false;
 
   /** Rejects when no node answers. */
-  static async open(deps: ClusterTrackerDeps): Promise<ClusterTracker> {
-    return new ClusterTracker(deps, await deps.describe());
+  static async open(finder: ClusterSource, timers: Timers): Promise<ClusterTracker> {
+    return new ClusterTracker(finder, timers, await finder.describe());
   }
 
-  private constructor(deps: ClusterTrackerDeps, newest: KnownCluster) {
-    this.#deps = deps;
+  private constructor(finder: ClusterSource, timers: Timers, newest: KnownCluster) {
+    this.#finder = finder;
+    this.#timers = timers;
     this.#newest = newest;
-    deps.changed(newest);
+    finder.update(newest);
     // Otherwise all nodes in an idle client's list could be replaced without its noticing.
-    this.#regular = deps.timers.every(limits.clientDescribeEveryMs, () => this.refresh());
+    this.#regular = timers.every(limits.clientDescribeEveryMs, () => this.refresh());
   }
 
   get newest(): KnownCluster {
@@ -42,7 +41,7 @@ export class ClusterTracker {
   refresh(): void {
     if (this.#isRefreshing || this.#isClosed) return;
     this.#isRefreshing = true;
-    this.#deps.timers.after(limits.clientRefreshMs, () => {
+    this.#timers.after(limits.clientRefreshMs, () => {
       this.update().finally(() => {
         this.#isRefreshing = false;
       });
@@ -65,11 +64,11 @@ export class ClusterTracker {
   async #ask(): Promise<ThemisError | null> {
     if (this.#isClosed) return null;
     try {
-      const found = await this.#deps.describe();
+      const found = await this.#finder.describe();
       if (found.revision <= this.#newest.revision) return null;
       assert(found.clusterId === this.#newest.clusterId, 'a client belongs to one cluster');
       this.#newest = found;
-      this.#deps.changed(found);
+      this.#finder.update(found);
       return null;
     } catch (error) {
       // The next call that fails asks again.

@@ -124,11 +124,7 @@ async function openOnce(
     });
     closing.push(finder);
     await finder.start();
-    const view = await ClusterTracker.open({
-      timers,
-      describe: () => finder.describe(),
-      changed: (cluster) => finder.update(cluster),
-    });
+    const view = await ClusterTracker.open(finder, timers);
     closing.push(view);
     isNew = false;
     client.onCertificatesChange(() => {

@@ -13,10 +13,10 @@ export async function clientOver(
   { clock, timers, random } = nodeRuntime(),
 ): Promise<ClientStore> {
   const arena = new MetricsArena();
-  const changed = () => undefined;
+  const finder = { describe: async () => describe(), update: () => undefined };
   return ClientStore.open({
     certificates: null,
-    view: await ClusterTracker.open({ timers, changed, describe: async () => describe() }),
+    view: await ClusterTracker.open(finder, timers),
     ...{ clock, timers, arena },
     keepAlive: keepProcessAlive,
     kernel: loadKernel().kernel,
