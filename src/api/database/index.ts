@@ -20,11 +20,10 @@ export { callInOrder, type KeyedWrite, ofOrderedCall } from './ordered-call.js';
 export { type CallbackPlan, callbackPlan } from './planned-callback.js';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.js';
 export { RemoteThemis } from './remote-themis.js';
-export type { ProgressOptions, RepairOptions } from './repair-options.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
 export type { NestedSublevels, SublevelMethods, SublevelOf } from './sublevel.js';
-export { entryUsage, Themis } from './themis.js';
+export { entryUsage, type ProgressOptions, type RepairOptions, Themis } from './themis.js';
 export type {
   Transaction,
   Transactional,

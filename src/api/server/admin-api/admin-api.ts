@@ -6,12 +6,14 @@
  * Calls that need a role are audited with their outcome, refusals included.
  */
 import type { IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { rolesFor } from '../../../network/rpc/index.js';
 import type { AuditEntry } from '../../../network/security/index.js';
 import {
   errorCodes,
   escapedCharacter,
+  hostPortOf,
+  invalid,
   isThemisError,
   messageOf,
   type StatusName,
@@ -19,10 +21,9 @@ import {
   ThemisError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type HttpReply, type Timers, within } from '../../../runtime/io/index.js';
+import { type HttpReply, readJsonBody, type Timers, within } from '../../../runtime/io/index.js';
 import { AdminJobs } from './admin-jobs.js';
 import type { AdminNode } from './admin-node.js';
-import { checkQuery, checkSite, readBody } from './admin-request.js';
 import { openApiRoute } from './open-api.js';
 import { type AdminRoute, adminRoutes } from './routes.js';
 import { shaped } from './schemas.js';
@@ -92,7 +93,7 @@ export class AdminApi {
       checkSite(request, 'encrypted' in socket ? 'https' : 'http', this.#deps.isOwnName);
       caller?.authorize(call);
       const parameters = new URLSearchParams(query);
-      checkQuery(parameters, route);
+      checkNames([...parameters.keys()], Object.keys(route.query ?? {}), 'query');
       const body = await this.#inTime(readBody(request, route));
       if (Object.keys(body).length > 0) what += ` ${JSON.stringify(body)}`;
       const given = { id: idIn(path, route) ?? '', query: parameters, body };
@@ -129,6 +130,53 @@ function idIn(path: string, route: AdminRoute): string | null {
   const [start = '', end] = route.path.split('{id}');
   const id = end !== undefined && path.startsWith(start) ? path.slice(start.length) : '';
   return id === '' || id.includes('/') ? null : id;
+}
+
+/**
+ * Refuses calls that a web page makes through an operator's browser: cross-origin, or under a
+ * name that the page's owner points at this node (DNS rebinding). Throws THEMIS_PERMISSION_DENIED.
+ */
+function checkSite(
+  { headers }: IncomingMessage,
+  scheme: string,
+  isOwnName: (host: string) => boolean,
+): void {
+  const { host = '', origin, 'sec-fetch-site': site = 'none' } = headers;
+  const name = (hostPortOf(host) ?? hostPortOf(`${host}:0`))?.host.toLowerCase() ?? '';
+  if (isIP(name) === 0 && name !== 'localhost' && !isOwnName(name)) {
+    const advice = 'use its address, or a name in its certificate';
+    throw denied(`The host ${JSON.stringify(host)} is no name of this node; ${advice}.`);
+  }
+  const isForeign = origin !== undefined && origin !== `${scheme}://${host}`;
+  if (isForeign || (site !== 'none' && site !== 'same-origin')) {
+    throw denied('The admin API refuses calls from the pages of other origins.');
+  }
+}
+
+/** An empty body counts as `{}`. Throws THEMIS_REQUEST_TOO_LARGE and THEMIS_CONFIG_INVALID. */
+async function readBody(
+  request: IncomingMessage,
+  route: AdminRoute,
+): Promise<Record<string, unknown>> {
+  const body = await readJsonBody(request, {
+    bytesMax: limits.adminBodyBytesMax,
+    tooLarge: 'THEMIS_REQUEST_TOO_LARGE',
+    invalid: 'THEMIS_CONFIG_INVALID',
+  });
+  checkNames(Object.keys(body), Object.keys(route.body?.properties ?? {}), 'body');
+  return body;
+}
+
+/** Throws THEMIS_CONFIG_INVALID for a name that the call does not take. */
+function checkNames(given: readonly string[], known: readonly string[], where: string): void {
+  const unknown = given.find((name) => !known.includes(name));
+  if (unknown === undefined) return;
+  const message = `${JSON.stringify(unknown)} in the ${where} is unknown; this call takes ${known.join(', ') || 'nothing'} there.`;
+  throw invalid(message);
+}
+
+function denied(message: string): ThemisError {
+  return new ThemisError('THEMIS_PERMISSION_DENIED', message);
 }
 
 function errorReply(error: unknown): HttpReply {
