@@ -12,7 +12,7 @@ import {
   type Timers,
 } from '../../runtime/io/index.js';
 import type { MetricsArena } from '../../runtime/telemetry/index.js';
-import { Breakers } from './breakers.js';
+import { Breakers } from './breaker.js';
 import { type CallMetrics, defineCallMetrics } from './call-metrics.js';
 import { LoadLimit, QueueTrend } from './load-limit.js';
 

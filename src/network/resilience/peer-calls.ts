@@ -10,16 +10,20 @@
  * - The promise settles by the deadline, and retries never outlast it.
  * - Retries and hedges together stay within the budget, except hedges that leave a silent peer.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import {
+  type ErrorCode,
+  errorCodes,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { pause, type TimerHandle } from '../../runtime/io/index.js';
+import { maySucceed, pause, type TimerHandle } from '../../runtime/io/index.js';
 import { CallAttempt } from './attempt.js';
 import type { CallOutcome } from './breaker.js';
-import { finalFailure, isRepeatable, outcomeOf, retryAfterMs } from './call-failure.js';
 import type { CallPolicy } from './call-policy.js';
 import type { Deadline } from './deadline.js';
 import { LatencyWindow } from './latency-window.js';
-import { SilentPeers } from './silent-peers.js';
 
 /** A read that is slower than this quantile is also sent to a second peer. */
 const hedgeShare = 0.95;
@@ -222,4 +226,63 @@ export class PeerCalls {
     };
     return { peer, answer, abort };
   }
+}
+
+interface Awaited {
+  calls: number;
+  /** Time of the peer's last answer, or of its oldest open call if that is later. */
+  heardMs: number;
+}
+
+/** Peers that have open calls and answer none of them. */
+class SilentPeers {
+  readonly #awaited = new Map<string, Awaited>();
+
+  began(peer: string, nowMs: number): void {
+    const awaited = this.#awaited.get(peer);
+    if (awaited === undefined) this.#awaited.set(peer, { calls: 1, heardMs: nowMs });
+    else awaited.calls++;
+  }
+
+  ended(peer: string, nowMs: number, hasAnswered: boolean): void {
+    const awaited = must(this.#awaited.get(peer), 'a call that ends has begun');
+    if (hasAnswered) awaited.heardMs = nowMs;
+    if (--awaited.calls === 0) this.#awaited.delete(peer);
+  }
+
+  /** Returns the peers that have been silent since `atMs` or longer. */
+  since(atMs: number): Set<string> {
+    const silent = new Set<string>();
+    for (const [peer, { heardMs }] of this.#awaited) if (heardMs <= atMs) silent.add(peer);
+    return silent;
+  }
+}
+
+/** Redirects come from a healthy peer. Only a router can find the right one. */
+const redirects: ReadonlySet<ErrorCode> = new Set(['THEMIS_NOT_LEADER', 'THEMIS_SLOT_MOVED']);
+
+/** Decides whether the peer is at fault for a failed call. */
+function outcomeOf(error: unknown, isAborted: boolean, tookMs: number): CallOutcome {
+  if (isThemisError(error) && redirects.has(error.code)) return 'success';
+  const status = isThemisError(error) ? errorCodes[error.code].status : 'UNKNOWN';
+  // A short deadline that expires is no evidence against the peer.
+  if (status === 'DEADLINE_EXCEEDED' && tookMs >= limits.breakerTimeoutMsMin) return 'failure';
+  if (status === 'DEADLINE_EXCEEDED' || isAborted) return 'neutral';
+  return status === 'UNAVAILABLE' || status === 'UNKNOWN' ? 'failure' : 'success';
+}
+
+/** A read may be retried whether or not the peer executed it. */
+function isRepeatable(error: unknown): boolean {
+  return isThemisError(error) && !redirects.has(error.code) && maySucceed(error);
+}
+
+/** The error for the caller when no retry is left. A read never has an unknown outcome. */
+function finalFailure(error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) return error;
+  return new ThemisError('THEMIS_UNAVAILABLE', error.message, error);
+}
+
+/** The delay that the peer requests before a retry, in milliseconds. */
+function retryAfterMs(error: unknown): number {
+  return isThemisError(error) ? (error.hints.retryAfterMs ?? 0) : 0;
 }

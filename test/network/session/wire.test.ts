@@ -18,7 +18,7 @@ import {
 } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { RemoteCursor } from '../../../src/network/session/remote-cursor.js';
-import { sessionTransaction } from '../../../src/network/session/session-transaction.js';
+import { sessionTransaction } from '../../../src/network/session/remote-reads.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
 import {

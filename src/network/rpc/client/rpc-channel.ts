@@ -2,6 +2,8 @@
  * A channel to one peer. Each open call has a connection of its own; a few idle ones are kept for
  * the next calls. The peer's errors are thrown as ThemisError.
  */
+
+import { Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
 import type { ClientTls } from '../credentials.js';
@@ -9,7 +11,6 @@ import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
 import { timeoutText } from '../server/grpc-timeout.js';
 import type { ServiceDefinition } from '../server/method.js';
 import { relayedHeader, startHeader } from '../server-stream.js';
-import { answersOf } from './answers.js';
 import { ClientCall, type ClientConnection, unreadable } from './client-call.js';
 import { Connector, type ConnectorOptions } from './connector.js';
 import type { Dial } from './dial.js';
@@ -210,6 +211,53 @@ export class RpcChannel {
 
   #avoid(ip: string): void {
     this.#avoided = [...this.#avoided.filter((one) => one !== ip), ip].slice(-limits.endpointsMax);
+  }
+}
+
+/**
+ * The responses of a call, in order. The connection is paused until the caller reads them.
+ *
+ * Begin the loop in the tick that made the call. It throws the call's error. Leaving the loop
+ * cancels the call, and so does the signal.
+ */
+async function* answersOf(
+  call: ClientCall,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Uint8Array> {
+  const waiting: Uint8Array[] = [];
+  const changes = new Waiters();
+  /** Undefined while the call is open, and null once it has succeeded. */
+  let failure: Error | null | undefined;
+  call.listener = {
+    received: (answer) => {
+      waiting.push(answer);
+      call.pause();
+      changes.wake();
+    },
+    drained: () => undefined,
+    ended: (error) => {
+      failure = error;
+      changes.wake();
+    },
+  };
+  const cancel = (): void => call.cancel();
+  signal?.addEventListener('abort', cancel);
+  if (signal?.aborted) cancel();
+  try {
+    for (;;) {
+      const answer = waiting.shift();
+      if (answer !== undefined) yield answer;
+      else if (failure === null) return;
+      else if (failure !== undefined) throw failure;
+      else {
+        const changed = changes.wait();
+        call.resume();
+        await changed;
+      }
+    }
+  } finally {
+    signal?.removeEventListener('abort', cancel);
+    cancel();
   }
 }
 
