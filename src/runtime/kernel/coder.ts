@@ -11,23 +11,17 @@
  * tier writes the same, and so do Backblaze's, klauspost's and MinIO's codecs.
  *
  * Every call is synchronous. A call that is refused, with THEMIS_KERNEL_ARGUMENT, has read and
- * written nothing. A Coder belongs to its thread; several threads may work on one slab as long
- * as none writes bytes that another one uses.
+ * written nothing. Arguments are checked here, so that all tiers refuse the same calls with the
+ * same words; the addon checks them again. A Coder belongs to its thread; several threads may work
+ * on one slab as long as none writes bytes that another one uses.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import {
-  checkBlocks,
-  checkMasks,
-  checkShape,
-  checkStores,
-  checkStripe,
-} from './coder-arguments.js';
 import type { CodingKernel, PreparedProduct } from './coding-kernel.js';
 import { parityRows } from './coding-matrix.js';
 import { PlanCache } from './plan-cache.js';
 import { type CodeMatrix, reconstruction } from './reconstruction.js';
-import type { Slab } from './slab.js';
+import { refuse, Slab } from './slab.js';
 
 export interface CoderShape {
   /** Data shards, from 1. */
@@ -170,5 +164,80 @@ export class Coder {
     if (this.#closed) throw new ThemisError('THEMIS_CLOSED', 'The coder was closed. Make another.');
     checkStripe(slab, offset, stride, length, this.shards);
     checkStores(stores);
+  }
+}
+
+function isCount(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0;
+}
+
+function checkShape(data: number, parity: number): void {
+  const { shardsMax } = limits;
+  if (!isCount(data) || data < 1) refuse(`data ${String(data)} is not a count of shards, from 1.`);
+  if (!isCount(parity) || parity < 1) {
+    refuse(`parity ${String(parity)} is not a count of shards, from 1.`);
+  }
+  if (data + parity > shardsMax) {
+    refuse(
+      `${data} data and ${parity} parity shards are more than ${shardsMax}, the field's size.`,
+    );
+  }
+}
+
+function checkByteCount(name: string, value: number): void {
+  if (!isCount(value)) refuse(`${name} ${String(value)} is not a count of bytes.`);
+}
+
+/** Shards 0 ... shards-1, each `length` bytes from offset + i x stride on, lie in the slab. */
+function checkStripe(
+  slab: Slab,
+  offset: number,
+  stride: number,
+  length: number,
+  shards: number,
+): void {
+  if (!(slab instanceof Slab)) refuse('slab is not a Slab.');
+  if (slab.closed) refuse('The slab was closed. Pass one that is open.');
+  checkByteCount('offset', offset);
+  checkByteCount('stride', stride);
+  checkByteCount('length', length);
+  if (stride < length) {
+    refuse(`Shards of ${length} bytes every ${stride} overlap. Pass a stride >= length.`);
+  }
+  if (offset + (shards - 1) * stride + length <= slab.byteLength) return;
+  refuse(
+    `${shards} shards of ${length} bytes every ${stride} from ${offset} on leave the ` +
+      `${slab.byteLength} bytes of the slab.`,
+  );
+}
+
+function checkStores(stores: string): void {
+  if (stores !== 'cached' && stores !== 'streaming') {
+    refuse(`stores ${String(stores)} is neither cached nor streaming.`);
+  }
+}
+
+function checkBlocks(length: number, shards: number, block: number, results: Uint32Array): void {
+  if (!Number.isSafeInteger(block) || block < 1) {
+    refuse(`block ${String(block)} is not a count of bytes, from 1.`);
+  }
+  if (!(results instanceof Uint32Array)) refuse('results is not a Uint32Array.');
+  const needed = shards * Math.ceil(length / block);
+  if (results.length < needed) {
+    refuse(`results has ${results.length} elements; ${needed} are needed, one for each block.`);
+  }
+}
+
+function checkMask(name: string, mask: bigint, shards: number): void {
+  if (typeof mask === 'bigint' && mask >= 0n && mask >> BigInt(shards) === 0n) return;
+  refuse(`${name} ${String(mask)} is not a mask of ${shards} shards, a bigint.`);
+}
+
+/** Masks of shards, bit i for shard i. No wanted shard may be present. */
+function checkMasks(present: bigint, wanted: bigint, shards: number): void {
+  checkMask('present', present, shards);
+  checkMask('wanted', wanted, shards);
+  if ((present & wanted) !== 0n) {
+    refuse('A shard that is wanted is also present. Leave out of `present` what is in doubt.');
   }
 }
