@@ -1,6 +1,7 @@
 /** Routes the requests for a lease to the arbiter at the leader of its shard. */
 
 import {
+  checkName,
   type LeaseAnswer,
   LeaseArbiter,
   type LeaseArbitration,
@@ -60,8 +61,16 @@ export class RoutedLeases implements LeaseArbitration {
 
   /** Throws unless this node leads the shard, and the shard number is still current. */
   arbiterOf(shard: number): LeaseArbitration {
-    this.#led(shard);
-    return must(this.#own, 'a node has an arbiter');
+    const led = this.#led(shard);
+    const own = must(this.#own, 'a node has an arbiter');
+    return {
+      statusOf: (name) => own.statusOf(name),
+      ask: async (request) => {
+        checkName(request.name);
+        led.checkOwned?.([{ key: recordKeyOf(request.name) }]);
+        return own.ask(request);
+      },
+    };
   }
 
   close(): void {

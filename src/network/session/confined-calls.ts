@@ -6,11 +6,11 @@
  * - A handler runs only through the wrapper of its rule. Resources belong to one connection, so a
  *   call that continues a cursor, cut or stream needs no second check.
  * - A call begins in the tick of its arrival, unless it is `attachSession`: calls keep their order.
- * - A key is written only in the shard of its slot, since scans and backups merge all shards.
+ * - A write reaches only a shard in this node's slot map, which checks the slot of each key.
  * - Every error passes `confinedError`, and every refusal is audited.
  */
-import { leaseRecordKeys, recordKeyOf } from '../../protocols/leases/index.js';
-import { directoryKey, generationOf, groupOf } from '../../protocols/metadata/index.js';
+import { leaseRecordKeys } from '../../protocols/leases/index.js';
+import { directoryKey, groupOf } from '../../protocols/metadata/index.js';
 import { nameOf, unfinishedPageParts } from '../../protocols/transaction/index.js';
 import {
   compareBytes,
@@ -49,7 +49,6 @@ import {
   allowsRange,
   checkTargets,
   isOwnTransaction,
-  isReceipt,
   mayRead,
   targetText,
 } from './confined-targets.js';
@@ -181,7 +180,7 @@ export class ConfinedCalls {
       ) {
         throw this.#confinement.refusalOfCall('the metadata shard');
       }
-      if (rolesIn(method.right).includes('write')) this.#checkShard(shard, writtenKeys(targets));
+      if (rolesIn(method.right).includes('write')) this.#requireListed(shard);
       return handler(body);
     };
   }
@@ -206,29 +205,16 @@ export class ConfinedCalls {
     throw new ThemisError('THEMIS_SESSION_GAP', message);
   }
 
-  /** Each shard number stands for fixed slots, so this node's map decides if it has the number. */
-  #checkShard(shard: number, keys: readonly Uint8Array[]): void {
-    const slots = this.#coordinator();
-    // A receipt is in the log of its commit, whatever its slot.
-    const isPlaced = (key: Uint8Array) =>
-      slots.shardOf?.(key) === shard || isReceipt(this.#confinement, key);
-    if (keys.every(isPlaced)) return;
-    const known = slots.shards?.().find((one) => groupOf(one) === groupOf(shard));
-    if (known === shard || groupOf(shard) === 0) {
-      throw this.#confinement.refusalOfCall(`shard ${groupOf(shard)} for a key of another shard`);
-    }
-    // The replica refuses an older number. A newer one is in a map that has yet to arrive here.
-    if (known === undefined || generationOf(known) < generationOf(shard)) throw notLeader(null);
+  /** A shard that is not in the map may be the target of a split, which accepts any key. */
+  #requireListed(shard: number): void {
+    if (groupOf(shard) === 0) throw this.#confinement.refusalOfCall('the metadata shard');
+    const listed = this.#coordinator().shards?.() ?? [];
+    if (!listed.some((one) => groupOf(one) === groupOf(shard))) throw notLeader(null);
   }
 
   #checkCommit(row: Pick<NamedMethod, 'takes' | 'right'>, commit: TransactionCommit): void {
     this.#checkArgument(row, 0, commit);
-    for (const { shard, operations } of commit.parts) {
-      this.#checkShard(
-        shard,
-        operations.map(({ key }) => key),
-      );
-    }
+    for (const { shard } of commit.parts) this.#requireListed(shard);
   }
 
   /** Only all leases may be listed: a scan of a part would show whether others' names are in it. */
@@ -307,7 +293,7 @@ export class ConfinedCalls {
       clearUpTo: (shard, version, what) => {
         const narrowed = Array.isArray(what) ? what : this.#withoutNextKey(what as KeyRange);
         this.#checkArgument(methods.clearUpTo, 2, narrowed);
-        if (Array.isArray(narrowed)) this.#checkShard(shard, narrowed);
+        this.#requireListed(shard);
         return run(methods.clearUpTo, shard, version, narrowed);
       },
       openCut: (number, range) => {
@@ -401,14 +387,6 @@ export class ConfinedCalls {
   #valueClaim(manifest: Uint8Array): OwnerClaim {
     return claimOf(this.#confinement.owner, 'value', manifest);
   }
-}
-
-/** The keys that a write with these checked targets may change. */
-function writtenKeys(targets: readonly CallTarget[]): Uint8Array[] {
-  return targets.flatMap((target) => {
-    if (target.kind === 'lease') return [recordKeyOf(target.name as string)];
-    return target.kind === 'key' && target.use !== 'read' ? [target.key] : [];
-  });
 }
 
 function isLeaseListing({ gte, gt, lte, lt }: KeyRange): boolean {

@@ -110,7 +110,7 @@ export function isOwnTransaction({ owner }: Confinement, name: unknown): boolean
   return typeof name === 'string' && name.startsWith(owner) && transactionName.test(name);
 }
 
-export function isReceipt(confinement: Confinement, key: Uint8Array): boolean {
+function isReceipt(confinement: Confinement, key: Uint8Array): boolean {
   const [name = ''] = transactionOf(key).split('/');
   return isOwnTransaction(confinement, name) && compareBytes(key, receiptKey(name)) === 0;
 }

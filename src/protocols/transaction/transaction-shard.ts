@@ -75,6 +75,8 @@ export interface TransactionShard {
     visitor: EntryVisitor,
     hasExpired: HasExpired,
   ): boolean | Promise<boolean>;
+  /** Throws for a key of another shard. `writeChecked` and the participant check this themselves. */
+  checkOwned?(written: readonly { readonly key: Uint8Array }[]): void;
   /** Writes an atomic batch, unless the check refuses it. */
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void>;
   /**

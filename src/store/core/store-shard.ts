@@ -61,6 +61,7 @@ interface StoreShardDeps {
   readonly reader: VersionedReader;
   readonly state: StateClient;
   readonly confirm: () => Promise<unknown>;
+  readonly checkOwned: NonNullable<TransactionShard['checkOwned']>;
   readonly backend: Pick<Backend, 'timers' | 'clock'>;
   readonly metrics: Pick<EngineMetrics, 'operations' | 'transactions' | 'countFailure'>;
 }
@@ -104,6 +105,7 @@ export class StoreShard implements TransactionShard {
         locks: committer.locks,
         write: (operations, check) => committer.writeChecked(operations, check),
         hasRoom: (operations) => committer.hasRoomAhead(operations),
+        checkOwned: parts.checkOwned,
         checkRoom: (operations) => {
           if (operations.some(({ type }) => type !== 'del')) log.checkGrowth?.();
           else log.checkDeletes?.();
@@ -310,9 +312,15 @@ export class StoreShard implements TransactionShard {
     return !this.locks.areHeld && this.#store.query(query, visitor, hasExpired);
   }
 
+  checkOwned(written: readonly { readonly key: Uint8Array }[]): void {
+    // A transaction of the former generation must get its conflict, and so run again.
+    if (!this.#isOver) this.#deps.checkOwned(written);
+  }
+
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
     if (check.onVersion !== undefined) return this.#writeVersioned(operations, check);
     try {
+      this.checkOwned(operations);
       return this.#deps.writer.writeChecked(operations, this.#beforeExpiries(check));
     } catch (error) {
       // Writes of leases and sagas are internal, and do not count as failed calls.

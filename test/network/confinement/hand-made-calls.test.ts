@@ -18,7 +18,7 @@ import {
   targetsOf,
 } from '../../../src/network/session/calls/table.js';
 import { directoryKey } from '../../../src/protocols/metadata/index.js';
-import { receiptKey } from '../../../src/protocols/transaction/index.js';
+import { type ProtocolName, receiptKey } from '../../../src/protocols/transaction/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
 import { noListener } from '../../../src/runtime/io/index.js';
@@ -217,28 +217,38 @@ test("another client's transactions cannot be named, and a receipt is only delet
   assert.is(await outcomeOf(shop.call(methods.history, shard, 0, receipt)), denied);
 });
 
-test('a key or a lease is written in no shard but its own', async () => {
-  const key = '!shop!{twice}';
-  const shard = (cluster.shardOf(key) % 3) + 1;
-  const shop = await cluster.atLeader('shop', shard);
-  const [name, operations] = [`${ownerOf('shop')}2`, [put(key)]];
-  const { client } = await shop.call(methods.attachSession, shard, null);
-  const { session } = await shop.call(methods.openCommands, shard);
-  const parts = [
-    { shard, reads: { keys: [], ranges: [], tracked: null }, operations, ticket: null },
-  ];
-  const increment = { kind: 'increment', key: b(key), by: 1, expiresMs: undefined } as const;
-  const calls = [
-    shop.call(methods.writeInSession, shard, client, 1, 0, operations),
-    shop.call(methods.writeInSession, shard, client, 1, 0, [{ type: 'del', key: b(key) }]),
-    shop.call(methods.clearUpTo, shard, 1, [b(key)]),
-    shop.call(methods.commit, { name, protocol: 'two-phase', parts }),
-    shop.call(methods.command, shard, { session, sequence: 1, name }, increment),
-    shop.call(methods.lease, shard, { kind: 'release', name: key } as never),
-  ];
-  assert.equal(await Promise.all(calls.map(outcomeOf)), Array(calls.length).fill(denied));
-  assert.equal(await admin.keys({ gte: key, lte: `${key}~` }).all(), []);
-});
+for (const who of ['admin', 'shop'] as const) {
+  test(`a key or a lease is written in no shard but its own: ${who}`, async () => {
+    const key = '!shop!{twice}';
+    const home = cluster.shardOf(key);
+    const shard = (home % 3) + 1;
+    const caller = await cluster.atLeader(who, shard);
+    const [name, operations] = [`${ownerOf('shop')}${who}`, [put(key)]];
+    const { client } = await caller.call(methods.attachSession, shard, null);
+    const { session } = await caller.call(methods.openCommands, shard);
+    const part = { shard, reads: { keys: [], ranges: [], tracked: null }, operations, ticket: null };
+    const commit = async (protocol: ProtocolName, ...parts: (typeof part)[]) => {
+      const named = { name: `${name}-${protocol}-${parts.length}`, protocol, parts };
+      const failure = await caller.call(methods.commit, named);
+      if (failure !== null) throw failure;
+    };
+    const increment = { kind: 'increment', key: b(key), by: 1, expiresMs: undefined } as const;
+    const calls = [
+      caller.call(methods.writeInSession, shard, client, 1, 0, operations),
+      caller.call(methods.writeInSession, shard, client, 1, 0, [{ type: 'del', key: b(key) }]),
+      caller.call(methods.clearUpTo, shard, 1, [b(key)]),
+      commit('two-phase', part),
+      caller.call(methods.command, shard, { session, sequence: 1, name }, increment),
+      caller.call(methods.lease, shard, { kind: 'release', name: key, token: 1 }),
+    ];
+    const outcomes = await Promise.all(calls.map(outcomeOf));
+    for (const protocol of ['two-phase', 'percolator', 'three-phase'] as const) {
+      outcomes.push(await outcomeOf(commit(protocol, { ...part, shard: home }, part)));
+    }
+    assert.equal(outcomes, Array(outcomes.length).fill('THEMIS_MESSAGE_INVALID'));
+    assert.equal(await admin.keys({ gte: key, lte: `${key}~` }).all(), []);
+  });
+}
 
 async function stage(caller: Caller, value: Buffer): Promise<Buffer> {
   const number = caller.newResource();

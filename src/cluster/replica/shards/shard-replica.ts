@@ -372,6 +372,7 @@ export class ShardReplica implements StoreReplica {
 
   #propose(write: SessionWrite): Promise<void> {
     const { operations } = write;
+    this.territory.checkOwned(operations);
     if (!isUpkeepKey(operations[0]?.key)) this.#deps.metrics.operations[kindOf(operations)].inc();
     if (!operations.some(({ type }) => type === 'blob')) {
       return this.store.committer.write(operations, write);

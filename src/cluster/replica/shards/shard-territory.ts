@@ -4,8 +4,8 @@
  * it serves.
  */
 
-import { type SlotMap, shardNumber, slotOf } from '../../../protocols/metadata/index.js';
-import { isBytes, isThemisError } from '../../../runtime/base/index.js';
+import { generationOf, groupOf, type SlotMap, shardNumber, slotOf } from '../../../protocols/metadata/index.js';
+import { isBytes, isThemisError, malformed, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import {
@@ -39,8 +39,10 @@ export interface ShardTerritoryDeps {
 const pollMs = 2;
 
 /**
- * Invariant: the generation changes in memory before its record is proposed, so no write of the
- * former generation follows that record.
+ * Invariants:
+ * - The generation changes in memory before its record is proposed, so no write of the former
+ *   generation follows that record.
+ * - Each key that a caller writes or deletes passes `checkOwned`.
  */
 export class ShardTerritory {
   readonly #deps: ShardTerritoryDeps;
@@ -70,6 +72,37 @@ export class ShardTerritory {
     const territory = this.#current;
     if (territory.lost.length === 0) return this.isWhole || this.#isInSlotMap;
     return !territory.hides(this.#slotOf(key), Number.MAX_SAFE_INTEGER);
+  }
+
+  /**
+   * Throws THEMIS_MESSAGE_INVALID for a key of another shard's slot: no get would find it here, but
+   * scans, watches and backups would. Each shard number stands for fixed slots, so an outdated map
+   * can decide. A new shard accepts all keys until the map lists it, because a split fills it.
+   */
+  checkOwned(written: readonly { readonly key: Uint8Array }[]): void {
+    const { group, slots } = this.#deps;
+    const map = slots();
+    const shard = shardNumber(group, this.generation);
+    if (map === null || map.only === shard || group === 0) return;
+    for (const { key } of written) {
+      if (staysWithShard(key)) continue;
+      const slot = this.#slotOf(key);
+      if (map.ownerOf(slot) !== shard) this.#checkSlot(slot, map);
+    }
+  }
+
+  /** For a slot that the map does not give to this generation of the shard. */
+  #checkSlot(slot: number, map: SlotMap): void {
+    const { group } = this.#deps;
+    if (this.#current.hides(slot, Number.MAX_SAFE_INTEGER)) {
+      const message = `Shard ${group} has given slot ${slot} away; read the slot map again.`;
+      throw new ThemisError('THEMIS_SLOT_MOVED', message);
+    }
+    const listed = map.shards.find((one) => groupOf(one) === group);
+    if (listed === undefined) return;
+    if (generationOf(listed) > this.generation) throw notLeader(null);
+    if (groupOf(map.ownerOf(slot)) === group) return;
+    throw malformed(`A key of slot ${slot} was sent to shard ${group}, which does not own it.`);
   }
 
   /** Changes whenever `owns` gives other answers. */

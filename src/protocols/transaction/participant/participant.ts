@@ -64,6 +64,8 @@ export interface ParticipantDeps extends TickWritesDeps {
   readonly locks: KeyLocks;
   /** Throws THEMIS_DISK_FULL. Once a part is accepted, its records are written on a full disk. */
   readonly checkRoom?: (operations: readonly CommandOperation[]) => void;
+  /** Throws for a key of another shard. */
+  readonly checkOwned?: (operations: readonly CommandOperation[]) => void;
   /** Log index of the next write. */
   readonly nextIndex: () => number;
   /** Resolves when all proposed writes are committed and leadership is confirmed. */
@@ -219,6 +221,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   /** Locks keys in memory only. Throws THEMIS_TRANSACTION_CONFLICT. */
   lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
     this.#deps.checkRoom?.(operations);
+    this.#deps.checkOwned?.(operations);
     let lock = this.#take(transaction, keys);
     if (lock === null) {
       // A pending write of this tick may release the conflicting lock.
@@ -244,6 +247,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       operations: [{ type: 'put', key: recordKey(transaction), value }],
       check: () => {
         check();
+        this.#deps.checkOwned?.(operations);
         const lock = this.#take(transaction, keys);
         if (lock === null) throw keysLocked();
         this.#add(transaction, { kind: 'prepared', home }, operations, lock);
