@@ -14,6 +14,7 @@ import {
   identityIn,
   isIdentityUri,
   subjectNamesOf,
+  sublevelFaultIn,
   urisOf,
 } from './identity.js';
 import { invalidFile, type TextFile } from './pem-file.js';
@@ -47,14 +48,23 @@ export class IdentityMap {
    * is none, or more than one party.
    */
   identityOf(certificate: X509Certificate): CertificateIdentity | null {
+    return identityIn(this.#urisFor(certificate));
+  }
+
+  /** The reason for no identity, if it lies in the sublevels: see `sublevelFaultIn`. */
+  sublevelFaultOf(certificate: X509Certificate): string | null {
+    return sublevelFaultIn(this.#urisFor(certificate));
+  }
+
+  #urisFor(certificate: X509Certificate): readonly string[] {
     const { uris, hosts } = subjectNamesOf(certificate);
     // A mapped name must not lift the confinement that a certificate has itself.
-    if (uris.some(isIdentityUri)) return identityIn(uris);
+    if (uris.some(isIdentityUri)) return uris;
     const names = [
       ...uris.filter((uri) => uriName.test(uri)),
       ...hosts.filter((host) => dnsName.test(host)).map((host) => host.toLowerCase()),
     ];
-    return identityIn([...new Set(names.flatMap((name) => this.#uris.get(name) ?? []))]);
+    return [...new Set(names.flatMap((name) => this.#uris.get(name) ?? []))];
   }
 }
 
@@ -62,10 +72,9 @@ function problemOf(name: string, uris: readonly string[]): string | null {
   if (!dnsName.test(name) && !uriName.test(name)) {
     return 'must begin with a DNS name or a URI without commas or quotes, such as spiffe://corp/web';
   }
+  const fault = sublevelFaultIn(uris);
+  if (fault !== null) return fault;
   const identity = identityIn(uris);
-  if (identity === null && uris.some((uri) => uri.startsWith('urn:themis:sublevel:'))) {
-    return 'needs one client, urn:themis:sublevel:NAME:read or :write, and no urn:themis:role';
-  }
   if (identity === null) {
     return 'needs urn:themis:node:CLUSTER:NUMBER or urn:themis:client:CLUSTER:NAME after the name';
   }

@@ -58,8 +58,31 @@ export function isIdentityUri(uri: string): boolean {
   return /^urn:themis:(?:node|client|sublevel):/.test(uri);
 }
 
-/** Null for URIs that name no node and no client, more than one party, or malformed sublevels. */
+/** Null for URIs that name no node and no client, more than one party, or faulty sublevels. */
 export function identityIn(uris: readonly string[]): CertificateIdentity | null {
+  const party = partyIn(uris);
+  if (party === null || sublevelFaultIn(uris) !== null) return null;
+  const sublevels = sublevelsIn(uris);
+  return party.kind === 'client' && sublevels.size > 0 ? { ...party, sublevels } : party;
+}
+
+/** Why the sublevels among these URIs are invalid, as the end of a sentence; null if they are not. */
+export function sublevelFaultIn(uris: readonly string[]): string | null {
+  const confining = uris.filter((uri) => uri.startsWith(sublevelPrefix));
+  if (confining.length === 0) return null;
+  if (confining.some((uri) => grantIn(uri) === null)) {
+    return `has a malformed sublevel; write ${sublevelPrefix}NAME:read or :write`;
+  }
+  if (partyIn(uris)?.kind === 'node') return 'confines a node to a sublevel; confine only clients';
+  if (rolesIn(uris).size > 0) {
+    return `has both a role for all keys and a sublevel; use either ${rolePrefix}ROLE or sublevels`;
+  }
+  const { size } = sublevelsIn(uris);
+  return size > sublevelsMax ? `has ${size} sublevels; name at most ${sublevelsMax}` : null;
+}
+
+/** The identity without its sublevels. */
+function partyIn(uris: readonly string[]): CertificateIdentity | null {
   const parties = uris.flatMap((uri) => {
     const [, kind, cluster = '', name = ''] = identityUri.exec(uri) ?? [];
     return kind === undefined ? [] : [{ kind, cluster, name }];
@@ -68,29 +91,28 @@ export function identityIn(uris: readonly string[]): CertificateIdentity | null 
   if (first === undefined || !namePattern.test(first.cluster)) return null;
   const { kind, cluster } = first;
   if (!parties.every((party) => party.kind === kind && party.cluster === cluster)) return null;
-  const confining = uris.filter((uri) => uri.startsWith(sublevelPrefix));
   if (kind === 'node') {
-    if (confining.length > 0) return null;
     if (!parties.every(({ name }) => nodeNumber.test(name))) return null;
     return { kind, cluster, numbers: new Set(parties.map(({ name }) => Number(name))) };
   }
   if (parties.length > 1 || !namePattern.test(first.name)) return null;
-  const client = { kind: 'client', cluster, name: first.name, roles: rolesIn(uris) } as const;
-  if (confining.length === 0) return client;
-  const sublevels = sublevelsIn(confining);
-  return sublevels === null || client.roles.size > 0 ? null : { ...client, sublevels };
+  return { kind: 'client', cluster, name: first.name, roles: rolesIn(uris) };
 }
 
-/** Null if a URI is malformed. */
-function sublevelsIn(uris: readonly string[]): Map<string, Set<Role>> | null {
+/** Null unless the URI is a well-formed sublevel. */
+function grantIn(uri: string): { name: string; role: Role } | null {
+  if (!uri.startsWith(sublevelPrefix)) return null;
+  const [name = '', role, ...more] = uri.slice(sublevelPrefix.length).split(':');
+  const isRole = role === 'read' || role === 'write';
+  return isRole && more.length === 0 && sublevelPattern.test(name) ? { name, role } : null;
+}
+
+function sublevelsIn(uris: readonly string[]): Map<string, Set<Role>> {
   const sublevels = new Map<string, Set<Role>>();
-  for (const uri of uris.toSorted()) {
-    const [name = '', role, ...more] = uri.slice(sublevelPrefix.length).split(':');
-    const isRole = role === 'read' || role === 'write';
-    if (!isRole || more.length > 0 || !sublevelPattern.test(name)) return null;
+  for (const { name, role } of uris.toSorted().flatMap((uri) => grantIn(uri) ?? [])) {
     sublevels.set(name, (sublevels.get(name) ?? new Set()).add(role));
   }
-  return sublevels.size <= sublevelsMax ? sublevels : null;
+  return sublevels;
 }
 
 /** The URIs that a certificate needs for this identity. */

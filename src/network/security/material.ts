@@ -94,7 +94,8 @@ export async function readMaterial(
   const chain = validChain(certificate, trust.authorities, listed, chains.at(-1), nowMs);
   const identity = trust.identities.identityOf(own);
   if (identity === null || (kind !== 'any' && identity.kind !== kind)) {
-    throw invalidFile(certificate, identityAdvice(kind, trust.identities.file));
+    const fault = trust.identities.sublevelFaultOf(own);
+    throw invalidFile(certificate, fault ?? identityAdvice(kind, trust.identities.file));
   }
   const material: Material = {
     key: key.text,

@@ -16,6 +16,7 @@ export async function askNodes(
   { silent: known = [], ...question }: SloQuestion,
   patience: Patience,
 ): Promise<Measurements> {
+  const failures: ThemisError[] = [];
   const asked = nodes.map(async (node): Promise<Measurements> => {
     const before = known.filter((one) => one.node === node.number);
     if (before.length > 0) return { answers: [], silent: before };
@@ -28,6 +29,7 @@ export async function askNodes(
       return await inTime(answer, patience);
     } catch (error) {
       if (!isThemisError(error)) throw error;
+      failures.push(error);
       const message = `Its measurements are missing: ${error.message}`;
       return { answers: [], silent: [{ node: node.number, code: error.code, message }] };
     }
@@ -38,7 +40,9 @@ export async function askNodes(
   if (answers.length > 0) return { answers, silent };
   const { code } = must(silent[0], 'a cluster has a node');
   const whys = silent.slice(0, reasonsMax).map(({ node, message }) => `Node ${node}: ${message}`);
-  throw new ThemisError(code, `No node gave measurements. ${whys.join(' ')}`);
+  // The error has the hints of its cause, such as the sublevels of a confined client.
+  const cause = failures.find((one) => one.code === code);
+  throw new ThemisError(code, `No node gave measurements. ${whys.join(' ')}`, cause, cause?.hints);
 }
 
 /** Finds a node for the counts of GivenUpCalls. Each failure moves on to the next node. */

@@ -1,11 +1,13 @@
 /** Confined clients of `connect`: all works inside, and nothing outside is shown or changed. */
 // real-time: nodes on sockets, with TLS
 import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis } from '../../../src/index.js';
 import { isThemisError, type ThemisError } from '../../../src/runtime/base/index.js';
 import { eventually } from '../../deploy/eventually.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { TwoApplications } from './two-applications.js';
 
 const cluster = new TwoApplications();
@@ -20,6 +22,7 @@ async function refusalOf(call: Promise<unknown>): Promise<ThemisError> {
     (thrown: unknown) => thrown,
   );
   assert.ok(isThemisError(error, 'THEMIS_PERMISSION_DENIED'), `It ended with ${error}`);
+  assert.equal((error as ThemisError).hints.sublevels, ['catalog', 'shop'], `${error}`);
   return error as ThemisError;
 }
 
@@ -66,9 +69,8 @@ test('a refusal names the sublevels, and is in the audit log', async () => {
     await refusalOf(shop.get(key));
     await refusalOf(shop.put(key, 'mine'));
   }
-  const { message, hints } = await refusalOf(shop.sublevel('catalog').del('pen'));
+  const { message } = await refusalOf(shop.sublevel('catalog').del('pen'));
   assert.match(message, 'confined to the sublevels catalog (read), shop (read, write)');
-  assert.equal(hints.sublevels, ['catalog', 'shop']);
   assert.match(message, 'It lacks the role write there');
   await refusalOf(shop.keys().all());
   await refusalOf(shop.clear());
@@ -83,6 +85,16 @@ test('a refusal names the sublevels, and is in the audit log', async () => {
     });
     assert.ok(isAudited);
   });
+});
+
+test('each call on the whole store is refused, with the sublevels', async () => {
+  await refusalOf(shop.traffic());
+  await refusalOf(shop.contents());
+  await refusalOf(shop.takeSnapshot());
+  await refusalOf(shop.repair({ key: '!shop!a' }));
+  await refusalOf(shop.transactions.resolve('1-1-1'));
+  await refusalOf(shop.erase());
+  await refusalOf(shop.backup(join(temporaryFolder(), 'backup')));
 });
 
 test('a transaction may read a sublevel that it may not write, under a lease', async () => {

@@ -50,6 +50,20 @@ test('a malformed sublevel, or a role beside one, names nobody', () => {
   assert.is(identityIn(['urn:themis:node:shop:1', inShop]), null);
 });
 
+test('the refusal of faulty sublevels names their fault', () => {
+  const map = new IdentityMap({ path: 'identities', text: '' });
+  const many = Array.from({ length: 33 }, (_, at) => `urn:themis:sublevel:s${at}:read`);
+  for (const [uris, reason] of [
+    [[party, inShop, 'urn:themis:role:read'], /both a role for all keys and a sublevel/],
+    [[party, 'urn:themis:sublevel:shop:admin'], /malformed sublevel/],
+    [['urn:themis:node:shop:1', inShop], /confines a node/],
+    [[party, ...many], /has 33 sublevels/],
+  ] as const) {
+    assert.match(`${map.sublevelFaultOf(certificateWith([...uris], []))}`, reason);
+    assert.throws(() => new IdentityMap({ path: 'x', text: `a.svc ${uris.join(' ')}` }), reason);
+  }
+});
+
 test('the file identities confines, and lifts no confinement', () => {
   const text = `a.svc ${party} ${inShop}\nb.svc ${party} urn:themis:role:read`;
   const map = new IdentityMap({ path: 'identities', text });
