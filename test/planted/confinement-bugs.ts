@@ -71,6 +71,14 @@ export const confinementBugs: readonly PlantedBug[] = [
     expects: "another client's transactions cannot be named",
   },
   {
+    name: 'a confined client names a large value in two writes',
+    file: 'src/network/session/confined-namings.js',
+    find: `known.write === write`,
+    replace: `true`,
+    test,
+    expects: 'a large value is named by one write only',
+  },
+  {
     name: 'a confined client reads any large value',
     file: calls,
     find: `key === undefined || !mayRead(confinement, key)`,

@@ -5,7 +5,9 @@
  * Invariants:
  * - A handler runs only through the wrapper of its rule. Resources belong to one connection, so a
  *   call that continues a cursor, cut or stream needs no second check.
- * - A call begins in the tick of its arrival, unless it is `attachSession`: calls keep their order.
+ * - A call begins in the tick of its arrival, so calls keep their order. Only `attachSession` and
+ *   the writes of sessions may wait for a record, and these writes keep their order.
+ * - One write at most names a large value: see confined-namings.ts.
  * - A write reaches only a shard in this node's slot map, which checks the slot of each key.
  * - Every error passes `confinedError`, and every refusal is audited.
  */
@@ -21,7 +23,7 @@ import {
   must,
   ThemisError,
 } from '../../runtime/base/index.js';
-import { bodyOf, bodyReader } from '../../runtime/codec/index.js';
+import { type BodyReader, bodyOf, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
 import {
@@ -40,7 +42,7 @@ import type {
   TableHandlers,
 } from '../frames/index.js';
 import { type Confinement, type Role, rolesIn } from '../security/index.js';
-import type { CallTarget } from './calls/arguments.js';
+import { type CallTarget, writeSession } from './calls/arguments.js';
 import { handlersOf } from './calls/binding.js';
 import { methodOf, methods, type NamedMethod, targetsOf } from './calls/table.js';
 import { confinedError, confinedReport } from './confined-answers.js';
@@ -79,6 +81,8 @@ export class ConfinedCalls {
   readonly #coordinator: () => NodeCoordinator;
   /** The turns that this connection has taken, as `<shard> <ticket>`. */
   readonly #turns = new Set<string>();
+  /** Resolves when the newest waiting write of a session begins; null if none waits. */
+  #waiting: Promise<unknown> | null = null;
 
   constructor(
     { confinement, refused }: NonNullable<SessionGuard['confined']>,
@@ -141,9 +145,13 @@ export class ConfinedCalls {
     };
     return {
       stage: async (chunks, begun) => {
-        if (begun !== undefined) await requireOwn(begun);
+        if (begun !== undefined) {
+          await requireOwn(begun);
+          if (!(await owners.namings.renew(begun))) throw this.#namedTwice();
+        }
         const manifest = await plain.stage(chunks, begun);
-        await owners.record(this.#valueClaim(manifest));
+        const created = begun === undefined ? owners.namings.create(manifest) : null;
+        await Promise.all([created, owners.record(this.#valueClaim(manifest))]);
         return manifest;
       },
       keep: async (manifests) => {
@@ -181,8 +189,38 @@ export class ConfinedCalls {
         throw this.#confinement.refusalOfCall('the metadata shard');
       }
       if (rolesIn(method.right).includes('write')) this.#requireListed(shard);
-      return handler(body);
+      const isInSession = method.takes[1] === writeSession;
+      return isInSession ? this.#writeInSession(handler, body, targets) : handler(body);
     };
+  }
+
+  /** Takes the large values of a write first. The writes behind it wait, or they would find a gap. */
+  #writeInSession(handler: Handler, body: BodyReader, targets: readonly CallTarget[]) {
+    const manifests = targets.flatMap((one) => {
+      return one.kind === 'manifest' ? [one.name as Uint8Array] : [];
+    });
+    if (manifests.length === 0 && this.#waiting === null) return handler(body);
+    const { namings } = this.#owners;
+    const { bytes, at, left } = body;
+    const write = `${groupOf(body.varint())}/${body.varint()}/${body.varint()}`;
+    const taken = manifests.length === 0 || namings.take(manifests, write);
+    const ready = Promise.allSettled([taken, this.#waiting]);
+    this.#waiting = ready;
+    return ready.then(async ([outcome]) => {
+      if (this.#waiting === ready) this.#waiting = null;
+      if (outcome.status === 'rejected') throw outcome.reason;
+      if (!outcome.value) throw this.#namedTwice();
+      try {
+        return await (handler(bodyReader().reset(bytes, at, at + left)) as Promise<undefined>);
+      } catch (error) {
+        if (manifests.length > 0) await namings.failed(manifests, error);
+        throw error;
+      }
+    });
+  }
+
+  #namedTwice(): ThemisError {
+    return this.#confinement.refusal('a large value in a second write', 'Send its bytes again');
   }
 
   #check(method: NamedMethod, shard: number, targets: readonly CallTarget[]): void {

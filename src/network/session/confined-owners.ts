@@ -16,10 +16,11 @@ import { limits } from '../../runtime/config/index.js';
 import { type Timing, within } from '../../runtime/io/index.js';
 import { localKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
+import { ValueNamings } from './confined-namings.js';
 
 export interface ConfinedOwnersDeps extends Timing {
   /** The whole cluster. Throws while the node is not serving. */
-  readonly store: () => Pick<PublicStore, 'get' | 'write'>;
+  readonly store: () => Pick<PublicStore, 'get' | 'write' | 'transactions'>;
   /** The key with this manifest in a replica of this node. */
   readonly storedKeyOf: (manifest: Uint8Array) => Promise<Uint8Array | undefined>;
   /** Calls `keyOfValue` at each other node. */
@@ -46,6 +47,7 @@ export function claimOf(owner: string, kind: string, name: string | Uint8Array):
 }
 
 export class ConfinedOwners {
+  readonly namings: ValueNamings;
   readonly #deps: ConfinedOwnersDeps;
   /** Claims known to be valid, with the monotonic time of their record, oldest first. */
   readonly #claims = new Map<OwnerClaim, number>();
@@ -54,6 +56,7 @@ export class ConfinedOwners {
 
   constructor(deps: ConfinedOwnersDeps) {
     this.#deps = deps;
+    this.namings = new ValueNamings(deps);
   }
 
   /** Never rejects: without its record, a claim holds at this node only. */

@@ -307,6 +307,38 @@ test("another client's large value cannot be read, named, continued or deleted",
   assert.is((await admin.get('!blog!large', { valueEncoding: 'view' }))?.length, 100_000);
 });
 
+test('a large value is named by one write only', async () => {
+  const key = '!shop!{once}';
+  const others = Array.from({ length: 32 }, (_, at) => `!shop!once-${at}`);
+  const far = must(
+    others.find((one) => cluster.shardOf(one) !== cluster.shardOf(key)),
+    'keys spread',
+  );
+  const shop = await cluster.atLeader('shop', cluster.shardOf(key));
+  const value = randomBytes(100_000);
+  const manifest = await stage(shop, value);
+  /** Returns a function that sends the write, each time with the same number. */
+  const writeOf = async (keys: string[], shard = cluster.shardOf(keys[0] ?? '')) => {
+    const { client } = await shop.call(methods.attachSession, shard, null);
+    const named = keys.map((one) => ({ type: 'blob', key: b(one), value: manifest }) as const);
+    return async () => {
+      await shop.call(methods.keepValues, [manifest], false);
+      return outcomeOf(shop.call(methods.writeValuesInSession, shard, client, 1, 0, named));
+    };
+  };
+  assert.is(await (await writeOf([key, `${key}2`]))(), denied);
+  // A write that the shard refuses leaves the value free, as the retry after a split needs it.
+  assert.is(await (await writeOf([key], cluster.shardOf(far)))(), 'THEMIS_MESSAGE_INVALID');
+  const rivals = [await writeOf([key]), await writeOf([far])];
+  const outcomes = await Promise.all(rivals.map((send) => send()));
+  assert.equal(outcomes.toSorted(), [denied, 'served']);
+  assert.equal(await Promise.all(rivals.map((send) => send())), outcomes);
+  for (const one of [key, `${key}2`, far]) assert.is(await (await writeOf([one]))(), denied, one);
+  const [named, other] = outcomes[0] === 'served' ? [key, far] : [far, key];
+  await admin.del(other);
+  assert.ok(value.equals(must(await admin.get<string, Buffer>(named, { valueEncoding: 'buffer' }), 'it is there')));
+});
+
 test('gRPC serves a confined client inside its sublevels alone', async () => {
   const channel = await cluster.channel('shop');
   const [sharding, leases, transactions] = [
