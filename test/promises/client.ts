@@ -38,11 +38,13 @@ function onNodes(
 }
 
 async function clientOf(
-  { own }: Trial,
+  { own, site: { access } }: Trial,
   endpoints: string | readonly string[],
   options: ConnectOptions = {},
 ): Promise<Themis> {
-  return own(await connect<string, string>(endpoints, { insecure: true, ...options }));
+  const { certificates, sublevel }: ConnectOptions = access.kind === 'connect' ? access : {};
+  const security = certificates === undefined ? { insecure: true } : { certificates, sublevel };
+  return own(await connect<string, string>(endpoints, { ...security, ...options }));
 }
 
 /** Counts up every key during the work: no put fails, and a watch gets each of them once. */

@@ -16,9 +16,6 @@ runPromises('connect', {
         'the store reports its contents',
       ].join('|'),
     ),
-    'they connect without certificates':
-      /^outages:|^client: (one address|the nearest|bad end|each doc)/,
-    'they take long, and use no further call':
-      /^(migrations|patterns|bad input|explanations|record writes):|^options: (?!.*lease)/,
+    'they start nodes without certificates, or test the option': /^outages:|^client: bad end/,
   },
 });
