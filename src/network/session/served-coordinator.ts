@@ -28,9 +28,13 @@ export function coordinatorHandlers(
   coordinator: () => NodeCoordinator,
   calls: ServedCalls,
   drains: Drains | undefined,
+  checkManifest: (manifest: Uint8Array) => void,
 ): Handlers {
   const cutAt = (number: number) => calls.resources.get(number, ServedCut);
   const commit = (transaction: TransactionCommit) => {
+    // The codec allows a manifest only here.
+    const first = transaction.parts[0]?.operations[0];
+    if (first?.type === 'blob') checkManifest(first.value);
     const count = transaction.parts.reduce((sum, { operations }) => sum + operations.length, 0);
     const isContended = count > limits.sliceCopiedKeys && calls.share.pace() !== undefined;
     return coordinator().commit(isContended ? { ...transaction, isContended } : transaction);

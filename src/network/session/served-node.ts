@@ -14,6 +14,7 @@ import {
   packageVersion,
   type Runtime,
 } from '../../runtime/io/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   type CallMeter,
   checkedGivenUp,
@@ -39,6 +40,7 @@ import { Answerer, type Handlers, unknownCall } from '../frames/index.js';
 import type { CallPolicy, ClientShares } from '../resilience/index.js';
 import type { CertificateIdentity } from '../security/index.js';
 import { handlersOf } from './calls/binding.js';
+import { checkingManifests, checkManifest } from './calls/manifest-check.js';
 import { methodOf, methods } from './calls/table.js';
 import { ClientLeases } from './client-leases.js';
 import { ConfinedCalls } from './confined-calls.js';
@@ -91,6 +93,8 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
 }
 
 export interface ServedEngine {
+  /** Validates the manifests in calls. Absent where large values are stubs. */
+  readonly kernel?: Kernel;
   readonly monitor: Observable & { readonly calls: Pick<CallMeter, 'gaveUp'> };
   readonly sagaMeter: SagaMeter;
   readonly largeValues: { readonly values: ServedValues; readonly fragments: ServedFragments };
@@ -209,11 +213,15 @@ export class ServedNode {
     const values = () => engine().largeValues.values;
     const reader = () => ({ share: calls.share, timers, whenSent: calls.whenSent });
     const serviceAt = (group: number) => this.#replicaOf(group).service;
-    const plain: Handlers = {
+    const check = (manifest: Uint8Array): void => {
+      const { kernel } = engine();
+      if (kernel !== undefined) checkManifest(kernel, manifest);
+    };
+    const all: Handlers = {
       ...calls.handlers(),
       ...shardHandlers(serviceAt, calls, guard.caller),
       ...joinHandlers(serviceAt, (key) => this.#getStale(key), calls),
-      ...coordinatorHandlers(coordinator, calls, this.#deps.drains),
+      ...coordinatorHandlers(coordinator, calls, this.#deps.drains, check),
       ...clusterValueHandlers(
         () => confined?.values(values()) ?? values(),
         calls.resources,
@@ -223,6 +231,7 @@ export class ServedNode {
       ...relayHandlers((node) => this.#openRelayed(node, guard), guard, calls.resources, share),
       ...this.#nodeHandlers(guard),
     };
+    const plain = checkingManifests(all, check);
     return confined?.handlers(plain) ?? plain;
   }
 

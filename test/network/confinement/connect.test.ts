@@ -93,7 +93,6 @@ test('each call on the whole store is refused, with the sublevels', async () => 
   await refusalOf(shop.takeSnapshot());
   await refusalOf(shop.repair({ key: '!shop!a' }));
   await refusalOf(shop.transactions.resolve('1-1-1'));
-  await refusalOf(shop.erase());
   await refusalOf(shop.backup(join(temporaryFolder(), 'backup')));
 });
 

@@ -33,6 +33,7 @@ export const identities = {
   admin: client('admin', 'read', 'write', 'admin'),
   shop: confined('shop', { shop: ['read', 'write'], catalog: ['read'] }),
   blog: confined('blog', { blog: ['read', 'write'] }),
+  peer: node(1, 2, 3),
 };
 export type Who = keyof typeof identities;
 
@@ -96,7 +97,7 @@ export class TwoApplications {
 
   async channel(who: Who, at: RunningNode = must(this.nodes[0], 'it runs')): Promise<RpcChannel> {
     const folder = this.folderOf(who, identities[who]);
-    const channels = await openChannels(folder, 'client', this.#machine);
+    const channels = await openChannels(folder, 'any', this.#machine);
     this.#closing.push(() => channels.close());
     return channels.client.shared(at.address);
   }

@@ -6,7 +6,6 @@ import type { LeaseRequest } from '../../../protocols/leases/index.js';
 import {
   type KeySpan,
   keyOf,
-  type PartsWanted,
   type Reads,
   rangeOf,
   type ShardPart,
@@ -32,6 +31,7 @@ import * as c from './codecs.js';
 import * as commands from './command-codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
+import * as checked from './json-codecs.js';
 import * as tracked from './tracked-read-codecs.js';
 
 /**
@@ -49,6 +49,8 @@ type SharedKind = 'lease' | 'manifest' | 'ticket' | 'transaction' | 'writeSessio
 
 export interface Argument<T, Written = T> extends Codec<T, Written> {
   targets(value: T): readonly CallTarget[];
+  /** See manifest-check.ts. A commit is too long to decode twice, so its handler checks it. */
+  readonly hasManifests?: true;
 }
 
 function argument<T, Written>(
@@ -61,6 +63,10 @@ function argument<T, Written>(
 /** An argument that refers to no key and to nothing of another client, such as a count. */
 export function plain<T, Written>(codec: Codec<T, Written>): Argument<T, Written> {
   return argument(codec, () => []);
+}
+
+function withManifests<T, Written>(one: Argument<T, Written>): Argument<T, Written> {
+  return { ...one, hasManifests: true };
 }
 
 const keyTarget = (key: Uint8Array): CallTarget => ({ kind: 'key', key });
@@ -160,7 +166,7 @@ export const operations = argument(c.operations, operationTargets);
 export const operationsOrAbort = argument(orNull(c.operations), (all) => {
   return operationTargets(all ?? []);
 });
-export const operationsWithManifests = argument(c.operationsWithManifests, operationTargets);
+export const operationsWithManifests = withManifests(argument(c.operationsWithManifests, operationTargets));
 
 // Commands.
 export const commandNumber = argument(commands.commandNumber, ({ session, name }) => {
@@ -200,7 +206,7 @@ export const lastTransactions = argument(allOf(text), (all) => all.flatMap(ofTra
 export const partEnds = argument(listOf(t.partEnd), ofEnds);
 export const lastPartEnds = argument(allOf(t.partEnd), ofEnds);
 /** The answer may describe any transaction of the shard. */
-export const partsWanted = argument(json<PartsWanted>(), () => [rangeTarget({})]);
+export const partsWanted = argument(checked.partsWanted, () => [rangeTarget({})]);
 
 // Leases. The JSON is not validated yet, and may be null.
 export const leaseRequest = argument(json<LeaseRequest>(), (request) => {
@@ -209,6 +215,6 @@ export const leaseRequest = argument(json<LeaseRequest>(), (request) => {
 export const leaseName = argument(json<string>(), (name) => [{ kind: 'lease', name }]);
 
 // Large values.
-export const manifest = argument(lastBytes, (name) => named('manifest', name));
-export const manifestView = argument(c.lastView, (name) => named('manifest', name));
-export const manifests = argument(c.keys, (all) => all.flatMap((one) => named('manifest', one)));
+export const manifest = withManifests(argument(lastBytes, (name) => named('manifest', name)));
+export const manifestView = withManifests(argument(c.lastView, (name) => named('manifest', name)));
+export const manifests = withManifests(argument(c.keys, (all) => all.flatMap((one) => named('manifest', one))));

@@ -28,7 +28,6 @@ import type { Measurements } from '../../../runtime/slo/index.js';
 import type { RepairJob } from '../../../storage/blob/index.js';
 import type {
   ArchiveProgress,
-  ComparisonRequest,
   ErasureAnswer,
   FragmentSpace,
   NodeReport,
@@ -53,6 +52,7 @@ import * as c from './codecs.js';
 import { commandAnswer, commandSession } from './command-codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
+import { comparisonRequest } from './json-codecs.js';
 import { attemptValues, trackedRead, valueReads } from './tracked-read-codecs.js';
 
 /**
@@ -537,7 +537,7 @@ export const methods = {
     since: 3,
     isDirect: true,
   }),
-  comparisonRequest: row(211, node, [plain(json<ComparisonRequest>())], jsonAnswer<unknown>(), {
+  comparisonRequest: row(211, node, [plain(comparisonRequest)], jsonAnswer<unknown>(), {
     since: 3,
   }),
   /** One step of an erasure. Direct, like `takeSnapshot`. */

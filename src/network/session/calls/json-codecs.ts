@@ -1,0 +1,37 @@
+/** Arguments in JSON whose handlers rely on their shape. */
+import type { PartsWanted } from '../../../protocols/transaction/index.js';
+import { malformed } from '../../../runtime/base/index.js';
+import { type Codec, json } from '../../../runtime/codec/index.js';
+import type { ComparisonRequest } from '../../../store/contract/index.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Unknown fields pass, because a newer release may add some. */
+function checkedJson<T>(what: string, isValid: (sent: Fields) => boolean): Codec<T> {
+  return {
+    write: json<T>().write,
+    read: (body) => {
+      const sent = body.json();
+      if (isValid(Object(sent))) return sent as T;
+      throw malformed(`${what} is malformed.`);
+    },
+  };
+}
+
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+
+export const partsWanted = checkedJson<PartsWanted>('The request for transactions', (sent) => {
+  return 'id' in sent ? typeof sent['id'] === 'string' : isCount(sent['after']);
+});
+
+export const comparisonRequest = checkedJson<ComparisonRequest>(
+  'The request of a comparison',
+  ({ kind, group, id, index, query }) => {
+    if (!isCount(group)) return false;
+    if (kind === 'rebuild') return isCount(index);
+    if (kind === 'digest') return isCount(id);
+    if (kind !== 'expect') return kind === 'pass';
+    const { from, listsKeys } = Object(query);
+    return isCount(id) && typeof from === 'string' && typeof listsKeys === 'boolean';
+  },
+);
