@@ -21,7 +21,7 @@ import {
   type TransactionOperation,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, harmless, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { isWriteReceipt } from '../../storage/state/index.js';
 import type { Resource } from '../frames/index.js';
 
@@ -59,6 +59,8 @@ export class ServedTransaction implements Resource {
       this.#running = null;
       this.#waiting.wake();
     });
+    // Nobody awaits the outcome if the connection refuses the number of this resource.
+    this.outcome.catch(harmless('the call gets this error, or that refusal'));
   }
 
   /** The attempt with this number, as soon as it runs. Throws THEMIS_TRANSACTION_ENDED. */

@@ -91,8 +91,8 @@ test('each call on the whole store is refused, with the sublevels', async () => 
   await refusalOf(shop.traffic());
   await refusalOf(shop.contents());
   await refusalOf(shop.takeSnapshot());
-  await refusalOf(shop.repair({ key: '!shop!a' }));
-  await refusalOf(shop.transactions.resolve('1-1-1'));
+  await refusalOf(shop.repair());
+  await refusalOf(shop.compactRange({ history: 'drop' }));
   await refusalOf(shop.backup(join(temporaryFolder(), 'backup')));
 });
 
