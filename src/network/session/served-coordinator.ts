@@ -32,9 +32,7 @@ export function coordinatorHandlers(
 ): Handlers {
   const cutAt = (number: number) => calls.resources.get(number, ServedCut);
   const commit = (transaction: TransactionCommit) => {
-    // The codec allows a manifest only here.
-    const first = transaction.parts[0]?.operations[0];
-    if (first?.type === 'blob') checkManifest(first.value);
+    manifestsIn(transaction).forEach(checkManifest);
     const count = transaction.parts.reduce((sum, { operations }) => sum + operations.length, 0);
     const isContended = count > limits.sliceCopiedKeys && calls.share.pace() !== undefined;
     return coordinator().commit(isContended ? { ...transaction, isContended } : transaction);
@@ -95,6 +93,12 @@ export function coordinatorHandlers(
     },
   });
   return { ...handlers, [methods.readCut.number]: readCut };
+}
+
+/** The codec allows a manifest only as the first operation. */
+function manifestsIn({ parts }: TransactionCommit): Uint8Array[] {
+  const first = parts[0]?.operations[0];
+  return first?.type === 'blob' ? [first.value] : [];
 }
 
 /** Invariant: the cut is released once, after `close` or the pin's expiry and the reads in flight. */

@@ -228,7 +228,12 @@ for (const who of ['admin', 'shop'] as const) {
     const [name, operations] = [`${ownerOf('shop')}${who}`, [put(key)]];
     const { client } = await caller.call(methods.attachSession, shard, null);
     const { session } = await caller.call(methods.openCommands, shard);
-    const part = { shard, reads: { keys: [], ranges: [], tracked: null }, operations, ticket: null };
+    const part = {
+      shard,
+      reads: { keys: [], ranges: [], tracked: null },
+      operations,
+      ticket: null,
+    };
     const commit = async (protocol: ProtocolName, ...parts: (typeof part)[]) => {
       const named = { name: `${name}-${protocol}-${parts.length}`, protocol, parts };
       const failure = await caller.call(methods.commit, named);
@@ -338,7 +343,11 @@ test('a large value is named by one write only', async () => {
   for (const one of [key, `${key}2`, far]) assert.is(await (await writeOf([one]))(), denied, one);
   const [named, other] = outcomes[0] === 'served' ? [key, far] : [far, key];
   await admin.del(other);
-  assert.ok(value.equals(must(await admin.get<string, Buffer>(named, { valueEncoding: 'buffer' }), 'it is there')));
+  assert.ok(
+    value.equals(
+      must(await admin.get<string, Buffer>(named, { valueEncoding: 'buffer' }), 'it is there'),
+    ),
+  );
 });
 
 test('gRPC serves a confined client inside its sublevels alone', async () => {

@@ -198,7 +198,9 @@ test('clients that a server refuses, and what they get', async () => {
     ['expired', trusting(web, { endMs: nowMs - 1000 }), /^THEMIS_UNAUTHENTICATED .* expired on/],
     [
       'a role beside a sublevel',
-      trusting(web, { uris: ['urn:themis:client:shop:web', 'urn:themis:role:read', 'urn:themis:sublevel:a:read'] }),
+      trusting(web, {
+        uris: ['urn:themis:client:shop:web', 'urn:themis:role:read', 'urn:themis:sublevel:a:read'],
+      }),
       /^THEMIS_UNAUTHENTICATED .* has both a role for all keys and a sublevel/,
     ],
     ['no name', trusting(web, { uris: [] }), /^THEMIS_UNAUTHENTICATED .* names no node or client/],

@@ -4,7 +4,13 @@
  * it serves.
  */
 
-import { generationOf, groupOf, type SlotMap, shardNumber, slotOf } from '../../../protocols/metadata/index.js';
+import {
+  generationOf,
+  groupOf,
+  type SlotMap,
+  shardNumber,
+  slotOf,
+} from '../../../protocols/metadata/index.js';
 import { isBytes, isThemisError, malformed, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';

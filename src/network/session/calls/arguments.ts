@@ -166,7 +166,9 @@ export const operations = argument(c.operations, operationTargets);
 export const operationsOrAbort = argument(orNull(c.operations), (all) => {
   return operationTargets(all ?? []);
 });
-export const operationsWithManifests = withManifests(argument(c.operationsWithManifests, operationTargets));
+export const operationsWithManifests = withManifests(
+  argument(c.operationsWithManifests, operationTargets),
+);
 
 // Commands.
 export const commandNumber = argument(commands.commandNumber, ({ session, name }) => {
@@ -217,4 +219,6 @@ export const leaseName = argument(json<string>(), (name) => [{ kind: 'lease', na
 // Large values.
 export const manifest = withManifests(argument(lastBytes, (name) => named('manifest', name)));
 export const manifestView = withManifests(argument(c.lastView, (name) => named('manifest', name)));
-export const manifests = withManifests(argument(c.keys, (all) => all.flatMap((one) => named('manifest', one))));
+export const manifests = withManifests(
+  argument(c.keys, (all) => all.flatMap((one) => named('manifest', one))),
+);

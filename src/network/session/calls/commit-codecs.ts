@@ -67,7 +67,17 @@ export const protocol: Codec<ProtocolName> = {
   },
 };
 
-export const budget = fields({ timeoutMs: varint, attemptsMax: varint });
+/** Milliseconds that a timer can wait. */
+const delay: Codec<number> = {
+  write: varint.write,
+  read: (body) => {
+    const ms = body.varint();
+    body.check(ms <= limits.callTimeoutMsMax, 'a delay is too long');
+    return ms;
+  },
+};
+
+export const budget = fields({ timeoutMs: delay, attemptsMax: varint });
 
 const keysAndSpans = { keys: listOf(keyName), spans: listOf(keySpan) };
 export const turnKeys = fields<Reads>(keysAndSpans);
@@ -124,7 +134,7 @@ const shardPart = fields<Omit<ShardPart, 'graceMs'>>(partFields);
 export const commitRequest = fields<CommitRequest>({
   home: varintOrNull,
   ...partFields,
-  graceMs: trailing(varint),
+  graceMs: trailing(delay),
 });
 
 /** One shard's part in the calls of feature level 0. */

@@ -4,10 +4,10 @@ import { malformed } from '../../../runtime/base/index.js';
 import { type Codec, json } from '../../../runtime/codec/index.js';
 import type { ComparisonRequest } from '../../../store/contract/index.js';
 
-type Fields = Readonly<Record<string, unknown>>;
+type SentFields = Readonly<Record<string, unknown>>;
 
 /** Unknown fields pass, because a newer release may add some. */
-function checkedJson<T>(what: string, isValid: (sent: Fields) => boolean): Codec<T> {
+function checkedJson<T>(what: string, isValid: (sent: SentFields) => boolean): Codec<T> {
   return {
     write: json<T>().write,
     read: (body) => {
