@@ -28,7 +28,10 @@ import type { Part, PartResult } from './part.js';
 import { endTree, lowerPriority, signalGroup, statOf, unmountBelow } from './processes.js';
 
 export interface RunSettings {
-  /** Null: five times the expected duration of the part, and at least six minutes. */
+  /**
+   * Null: ten times the expected duration of the part, and at least six minutes. Beside two busy
+   * processes a core, a part of the background worker gets a seventh of one.
+   */
   readonly timeoutSeconds: number | null;
   /** How long a process may live on after its last test passed. */
   readonly teardownSeconds: number;
@@ -178,7 +181,7 @@ class Watch {
 
   #whyKill(part: Part, outputPath: string, settings: RunSettings): string | null {
     if (settings.stop.aborted) return 'cut';
-    const limit = settings.timeoutSeconds ?? Math.max(360, 5 * part.seconds);
+    const limit = settings.timeoutSeconds ?? Math.max(360, 10 * part.seconds);
     const fromMs = this.#limitedFromMs;
     if (fromMs !== null && secondsSince(fromMs) > limit) return `no end after ${limit} s`;
     const bytes = statSync(outputPath).size;
