@@ -33,17 +33,24 @@ export function timersContract(test: Register, name: string, create: () => Timer
   });
 
   test(`${name}: timers fire in order of time, then of setting`, async () => {
-    const { timers, passUntil } = create();
+    const { timers, clock, passUntil } = create();
     const order: string[] = [];
-    const done = new Promise<void>((resolve) => {
-      timers.after(40, () => {
-        order.push('late');
-        resolve();
+    // A host that stalls between the calls makes the first timer the earliest.
+    for (let settingMs = Infinity; settingMs > 30; ) {
+      order.length = 0;
+      const startMs = clock.monotonicMs();
+      const done = new Promise<void>((resolve) => {
+        timers.after(40, () => {
+          order.push('late');
+          resolve();
+        });
+        timers.after(5, () => order.push('early 1'));
+        timers.after(5, () => order.push('early 2'));
       });
-      timers.after(5, () => order.push('early 1'));
-      timers.after(5, () => order.push('early 2'));
-    });
-    await passUntil(done);
+      settingMs = clock.monotonicMs() - startMs;
+      await passUntil(done);
+      await passUntil(new Promise((resolve) => timers.after(5, resolve)));
+    }
     assert.equal(order, ['early 1', 'early 2', 'late']);
   });
 

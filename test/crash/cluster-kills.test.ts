@@ -3,7 +3,7 @@
  * damaged when they come back: clients see one linearizable store all the while.
  */
 // long: two clusters live through several kills
-// real-time: node processes must elect leaders before their clients' deadlines
+// real-time: it kills and stops real processes
 
 import { test } from 'uvu';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';

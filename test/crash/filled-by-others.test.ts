@@ -1,5 +1,5 @@
 /** Another program takes every free byte of a real file system (tmpfs), also what is released. */
-// real-time: calls wait up to a second for space
+// real-time: a real file system fills up under the threads of a store
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

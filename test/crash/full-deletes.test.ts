@@ -1,5 +1,5 @@
 /** Single deletes on a full disk take more of the log than they free. */
-// real-time: the log looks for free space, and compactions pause, by the real clock
+// real-time: a real file system fills up under the threads of a store
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

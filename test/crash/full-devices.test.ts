@@ -6,11 +6,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
+import { until } from '../promises/trial.js';
 
 const name = 'deleting large values makes room on full devices';
 
@@ -49,19 +49,11 @@ test(name, async () => {
     assert.ok(count > 50, `${count} values`);
     const last = count - 1;
     for (let n = 0; n < last; n++) if (n % 4 !== 0) await db.del(`key ${n}`);
-    // Compaction needs a moment.
-    for (let attempt = 0; code !== 'ok' && attempt < 100; attempt++) {
-      await setTimeout(100);
-      code = await put(db, 1_000);
-    }
-    assert.is(code, 'ok');
+    await until('compaction has made room', async () => (await put(db, 1_000)) === 'ok');
     for (let n = 1_001; n < 1_020; n++) assert.is(await put(db, n), 'ok', `${n}`);
     for (let n = 0; n < last; n += 4) assert.is(await db.get(`key ${n}`), value(n));
     await db.clear();
-    for (let attempt = 0; used(mount) > 15_000_000; attempt++) {
-      assert.ok(attempt < 100, `${used(mount)} bytes are taken by no value`);
-      await setTimeout(100);
-    }
+    await until('the space of the values is free', () => used(mount) <= 15_000_000);
     await db.close();
   } finally {
     if (mounted.status === 0) spawnSync('umount', ['-l', mount]);

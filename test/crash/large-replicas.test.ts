@@ -2,7 +2,7 @@
  * Replicas whose states are large: their snapshots are links, and other nodes are their spare copy.
  */
 // long: it damages and copies states of real size
-// real-time: a state waits half a second at most for its hash to begin
+// real-time: three replicas with real threads repair LevelDB's files
 import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -16,7 +16,6 @@ import { hasRepairedState } from '../fixtures/state-repairs.js';
 import { rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import { copyOf, keyAt, largeStore, load, readers, records, valueAt } from './large-state.js';
 
-// real-time: elections, and catch-up within deadlines
 const sound = hasAddon ? await largeStore({ replicas: 3 }) : '';
 const nodes = [1, 2, 3];
 const shardOf = (folder: string, node: number) => join(folder, `node-${node}/shards/group-1`);

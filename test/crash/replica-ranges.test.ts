@@ -1,6 +1,6 @@
 /** The repair table's rows for peers, over real files: each harm to a table, at each set of nodes. */
 // long: it damages and repairs a store for each row
-// real-time: elections, and the audit that finds the damage
+// real-time: replicas with real threads audit and repair LevelDB's files
 import assert from 'node:assert/strict';
 import {
   existsSync,

@@ -1,5 +1,5 @@
 /** The promises of the docs, through a client of three nodes with four shards. */
-// real-time: nodes elect leaders by the real clock, and values expire by it
+// real-time: the public API, with real nodes, sockets and killed processes
 import { runPromises } from './suite.js';
 
 runPromises('connect');

@@ -157,9 +157,12 @@ export const expiry: Topic = {
       db.put(c, 'v', brief),
       db.put(d, large, brief),
     ]);
-    const deleted: string[] = [];
+    let deleted: string[] = [];
     for await (const { changes } of feed) {
-      deleted.push(...changes.filter(({ type }) => type === 'del').map(({ key }) => key));
+      // On a slow host, a first value may expire before its key is written again.
+      for (const { type, key } of changes) {
+        deleted = type === 'del' ? [...deleted, key] : deleted.filter((one) => one !== key);
+      }
       if (deleted.includes(c) && deleted.includes(d)) break;
     }
     assert.equal(await db.getMany([...keys]), ['stays', 'longer', undefined, undefined]);

@@ -27,6 +27,16 @@ function stall(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
+/** A lease of the shortest TTL that this host grants in time. */
+async function briefLease(db: Themis, name: string, ttlMs = 100): Promise<[Lease, ttlMs: number]> {
+  try {
+    return [await db.lease(name, { ttlMs }), ttlMs];
+  } catch (error) {
+    if (!/choose a longer ttlMs/.test(String(error))) throw error;
+    return briefLease(db, name, 2 * ttlMs);
+  }
+}
+
 function waiters(db: Themis, name: string, count: number): Promise<void> {
   return until(`${count} wait`, async () => (await db.leases.get(name))?.waiting === count);
 }
@@ -124,10 +134,10 @@ export const leases: Topic = {
   'a holder that was paused is fenced, and its signal aborts first': async (trial) => {
     const { db, prefix, keys } = trial;
     const other = await trial.another();
-    const lease = await db.lease(prefix, { ttlMs: 200 });
+    const [lease, ttlMs] = await briefLease(db, prefix, 200);
     const { signal, name, token } = lease;
     const next = other.lease(prefix, lasting);
-    stall(250);
+    stall(ttlMs + 50);
     const successor = await next;
     assert.ok(signal.aborted);
     assert.ok(successor.token > token);
@@ -140,8 +150,8 @@ export const leases: Topic = {
   },
 
   'a lease that expires without a successor is fenced, too': async ({ db, prefix }) => {
-    const { signal, name, token } = await db.lease(prefix, { ttlMs: 100 });
-    stall(120);
+    const [{ signal, name, token }, ttlMs] = await briefLease(db, prefix);
+    stall(ttlMs + 20);
     await refused(fenced, db.put(prefix, 'late', { lease: { name, token } }));
     if (!signal.aborted) await fired(signal, 'abort');
   },
@@ -153,8 +163,8 @@ export const leases: Topic = {
       (signal) => assert.throws(() => signal.throwIfAborted(), /not renewed/),
     ];
     for (const [at, read] of reads.entries()) {
-      const { signal } = await db.lease(`${prefix}${at}`, { ttlMs: 200 });
-      stall(200);
+      const [{ signal }, ttlMs] = await briefLease(db, `${prefix}${at}`, 200);
+      stall(ttlMs);
       read(signal);
     }
   },

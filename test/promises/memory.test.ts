@@ -1,5 +1,5 @@
 /** The promises of the docs, on a store in memory. */
-// real-time: values expire, and sagas time out, by the real clock
+// real-time: `openMemory` takes no clock, and the promises are those of the other forms
 import { runPromises } from './suite.js';
 
 runPromises('memory');

@@ -1,5 +1,5 @@
 /** The promises of the docs, on a handle of a shared folder that another handle owns. */
-// real-time: values expire, and sagas time out, by the real clock
+// real-time: the public API, with real threads, sockets and killed processes
 import { shareClockWithThreads } from '../fixtures/thread-clock.js';
 import { runPromises } from './suite.js';
 

@@ -1,5 +1,5 @@
 /** The batches that Themis makes itself fit the smallest log, in every form. */
-// real-time: nodes elect leaders by the real clock
+// real-time: the public API, with real threads, files and a socket
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

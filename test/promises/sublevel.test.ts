@@ -1,5 +1,5 @@
 /** The promises of immediate reads and writes, in a plain store that is opened with the option `sublevel`. */
-// real-time: values expire by the real clock
+// real-time: the public API, with real threads, files and killed processes
 import { notInSublevel } from './neighbours.js';
 import { runPromises } from './suite.js';
 

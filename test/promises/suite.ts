@@ -19,7 +19,8 @@ import { type Check, codeOf, type Trial } from './trial.js';
 // Most code runs here too briefly to repay V8's optimizer, which took a quarter of the time.
 setFlagsFromString('--interrupt-budget=1000000');
 
-const trialMs = 150_000;
+/** Names a check that hangs, before the runner ends its file. */
+const trialMs = 300_000;
 /**
  * Checks that run side by side, and so share syncs and packets. Each takes longer for it, so a busy
  * host runs fewer: its calls must still meet their deadlines.

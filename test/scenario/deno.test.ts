@@ -1,5 +1,5 @@
 /** The package under Deno, whose threads receive bytes in another way (src/runtime/pool/envelope.ts). */
-// real-time: replicas elect leaders by the real clock
+// real-time: it runs programs in processes of Deno
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -4,7 +4,7 @@
  * A block that begins with `// name.mjs` is a file for the programs of its page. Every other block
  * is a program, which must print what its `// =>` comments say.
  */
-// real-time: programs and nodes run on the real clock, with a minute for each program
+// real-time: the programs of the manual run in real processes, on real nodes
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,6 +19,7 @@ import { connect, type RunningNode, startNode } from '../../src/index.js';
 import { freeAddresses } from '../api/server/free-ports.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.js';
+import { patient } from '../promises/access.js';
 
 const forms = ['embedded', 'on nodes'] as const;
 type Form = (typeof forms)[number];
@@ -27,13 +28,16 @@ const lessons = [...pages].filter(([path]) => isLesson(path));
 const recipes = join(root, 'examples', 'recipes');
 const nameOf = (block: string): string | undefined => /^\/\/ ([\w.-]+\.m[jt]s)\n/.exec(block)?.[1];
 
+/** Ends a program that hangs. */
+const hangMs = 240_000;
+
 let nodes: RunningNode[] = [];
 const endpoints = (): string => nodes.map(({ address }) => address).join(',');
 
 test.before(async () => {
   const peers = await freeAddresses(3);
   const start = (listen: string) =>
-    startNode({ directory: temporaryFolder(), listen, peers, certificates: null });
+    startNode({ directory: temporaryFolder(), listen, peers, certificates: null, engine: patient });
   nodes = await Promise.all(peers.map(start));
   await Promise.all(nodes.map((node) => node.whenReady()));
 });
@@ -72,7 +76,7 @@ function inForm(program: string, form: Form): string {
 
 /** A warning or a logged error fails the program, too. */
 async function runNode(folder: string, ...words: string[]): Promise<string> {
-  const options = { cwd: folder, timeout: 60_000 };
+  const options = { cwd: folder, timeout: hangMs };
   const { stdout, stderr } = await promisify(execFile)(process.execPath, words, options);
   assert.is(stderr, '');
   return stdout;
@@ -160,7 +164,7 @@ class Shop {
     const [main, outfile] = [join(root, 'examples', 'shop', 'main.ts'), join(folder, 'shop.mjs')];
     buildSync({ entryPoints: [main], outfile, bundle: true, packages: 'external', format: 'esm' });
     const words = [outfile, '--port', '0', ...store];
-    const limit = { timeout: 60_000, killSignal: 'SIGKILL' } as const;
+    const limit = { timeout: hangMs, killSignal: 'SIGKILL' } as const;
     this.#process = spawn(process.execPath, words, { cwd: folder, ...limit });
     this.#closed = once(this.#process, 'close');
     this.#output = createInterface({ input: this.#process.stdout })[Symbol.asyncIterator]();

@@ -5,6 +5,7 @@ import { open, type ThemisOptions, typed } from '../../../src/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { patient } from '../../promises/access.js';
 
 const definition = {
   schema: typed<{ id: number; seat: number; note?: string }>(),
@@ -25,8 +26,8 @@ const codeOf = (call: Promise<unknown>) =>
     ({ code }) => code,
   );
 
-for (const form of [{}, { replicas: 3 }]) {
-  const name = JSON.stringify(form);
+for (const form of [{}, { replicas: 3, ...patient }]) {
+  const name = 'replicas' in form ? 'replicas' : 'plain';
 
   testAddon(`a page sees pending writes and a dropped index, without a scan: ${name}`, async () => {
     const { db, tickets, bySeat } = await openTickets(form);

@@ -1,5 +1,5 @@
 /** An installation without the addon warns once in a process, in every form that stores data. */
-// real-time: nodes elect leaders by the real clock
+// real-time: it runs installed packages in real processes
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

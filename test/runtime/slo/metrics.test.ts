@@ -9,7 +9,9 @@ import { connect, open, type RunningNode, startNode, type Themis } from '../../.
 import { must } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { freeAddresses } from '../../api/server/free-ports.js';
+import { eventually } from '../../deploy/eventually.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { patient } from '../../promises/access.js';
 import { documented, sumIn } from './scraped.js';
 
 test.after(keepProcessAlive());
@@ -46,16 +48,15 @@ async function use(db: Themis, saga = 'order'): Promise<void> {
 }
 
 /** Scrapes until `missing` finds nothing, and returns the text. */
-async function until(
+function until(
   scrape: () => Promise<string>,
   missing: (text: string) => string[],
 ): Promise<string> {
-  for (let tries = 0; ; tries++) {
+  return eventually(async () => {
     const text = await scrape();
-    if (tries === 150) assert.equal(missing(text), []);
-    if (missing(text).length === 0) return text;
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
+    assert.equal(missing(text), []);
+    return text;
+  });
 }
 
 function stillZero(names: readonly string[]): (text: string) => string[] {
@@ -107,7 +108,7 @@ function using(open: { close(): Promise<void> }, work: () => Promise<unknown>): 
 test('at nodes, metrics move, the probe is unseen, and an idle outage burns budget', async () => {
   const root = temporaryFolder();
   const peers = await freeAddresses(3);
-  const engine = { ...small, slo: { probeSeconds: 1 } };
+  const engine = { ...small, ...patient, slo: { probeSeconds: 1 } };
   const start = (at: number) => {
     const own = { directory: join(root, `n${at}`), listen: peers[at] };
     return startNode({ ...own, peers, certificates: null, shards: 3, engine });

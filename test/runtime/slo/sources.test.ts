@@ -1,6 +1,6 @@
 /** "Calls" of docs/reference/OBJECTIVES.md: the exact counts that each source of traffic adds. */
 // long: every source of traffic, in two forms
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: the command line and real nodes make the calls
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'uvu';
@@ -12,6 +12,7 @@ import { must } from '../../../src/runtime/base/index.js';
 import { sourceOfStore } from '../../../src/store/backup/index.js';
 import { freeAddresses } from '../../api/server/free-ports.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { patient } from '../../promises/access.js';
 import { keyIn, shards, spreadKeys } from '../../promises/keys.js';
 import { fill, large, numbered, put, take, until } from '../../promises/trial.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
@@ -49,7 +50,7 @@ async function restoreRange({ db, folder }: World): Promise<void> {
 }
 
 async function useLease({ db }: World): Promise<void> {
-  const lease = await db.lease('renewed', { ttlMs: 2_000 });
+  const lease = await db.lease('renewed', { ttlMs: 8_000 });
   const left = async () => must((await db.leases.list())[0]?.remainingMs, 'it is held');
   let before = await left();
   await until('the lease is renewed', async () => {
@@ -177,7 +178,10 @@ async function assertCounts(db: Themis, folder: string, endpoints?: string): Pro
   assert.equal(wrong, []);
 }
 
-for (const [form, layout] of Object.entries({ plain: {}, replicas: { replicas: 3, shards } })) {
+for (const [form, layout] of Object.entries({
+  plain: {},
+  replicas: { replicas: 3, shards, ...patient },
+})) {
   test(`${form}: each source adds its calls and no others`, async () => {
     const folder = temporaryFolder();
     const archive = join(folder, 'archive');
@@ -190,7 +194,7 @@ test('nodes: each source adds its calls and no others', async () => {
   const folder = temporaryFolder();
   const peers = await freeAddresses(4);
   const archive = join(folder, 'archive');
-  const shared = { peers, certificates: null, shards, engine: { ...engine, archive } };
+  const shared = { peers, certificates: null, shards, engine: { ...engine, ...patient, archive } };
   const nodes = await Promise.all(
     peers.map((listen, at) => startNode({ directory: join(folder, `n${at}`), listen, ...shared })),
   );

@@ -1,5 +1,5 @@
 /** Restores into a cluster of nodes. */
-// real-time: nodes elect leaders, and restores renew their claims, by the real clock
+// real-time: it restores real files into nodes on real sockets
 
 import { join } from 'node:path';
 import { test } from 'uvu';

@@ -1,6 +1,6 @@
 /** Each repair of a file leaves an event and a count, in every form, and a sound start none. */
 // long: each case writes a store, and starts it again
-// real-time: nodes elect leaders by the real clock
+// real-time: it damages the real files of stores and nodes
 import { createHash } from 'node:crypto';
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
@@ -179,7 +179,7 @@ for (const [name, damage, find, kind] of finders) {
       damage(must(largest, 'a table'));
       await find(db);
       // The event needs no call of health() or metrics().
-      await eventually(async () => assert.equal(kindsIn(await db.events()), [kind]), 20_000);
+      await eventually(async () => assert.equal(kindsIn(await db.events()), [kind]));
       assert.equal(await repairsOf(running), [kind]);
     } finally {
       await running.close();

@@ -1,5 +1,5 @@
 /** `themis chaos run` as it is shipped, with its processes. */
-// real-time: node processes must elect leaders before their clients' deadlines
+// real-time: the shipped command kills real processes
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';

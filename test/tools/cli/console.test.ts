@@ -1,5 +1,5 @@
 /** themis console, as a process: on a store that a program has open, and on a cluster. */
-// real-time: nodes on sockets elect leaders
+// real-time: the shipped command serves a store and nodes over real sockets
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';

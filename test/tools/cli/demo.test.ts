@@ -1,6 +1,6 @@
 /** themis demo: the ledger that judges it, the writer that it kills, and a short run. */
 // long: a whole demo starts and kills many processes
-// real-time: node processes must elect leaders before their clients' deadlines
+// real-time: the shipped command kills real processes
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

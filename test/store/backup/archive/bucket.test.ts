@@ -1,5 +1,5 @@
 /** An archive in a bucket whose server throttles, pages, fails, loses answers and hangs. */
-// real-time: requests are repeated after real delays
+// real-time: the bucket is a server on a real socket
 import { cpSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
 /** Restores as containers need them: at the open, into a volume, and by root. */
-// real-time: `close` waits only seconds for the archive
+// real-time: it renames, mounts and changes the owner of real folders
 import { spawnSync } from 'node:child_process';
 import {
   chownSync,

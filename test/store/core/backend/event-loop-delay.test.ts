@@ -1,4 +1,5 @@
 /** The arithmetic of the event-loop delay, over a source that says what it is told. */
+import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -65,12 +66,15 @@ test('count and sum grow over samples, quantiles begin anew', () => {
 });
 
 test('a blocked loop shows in the real measurement', async () => {
-  const delay = new EventLoopDelay(monitorEventLoop());
-  const turns = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-  await turns(30);
+  const source = monitorEventLoop();
+  const delay = new EventLoopDelay(source);
+  const measured = async (): Promise<void> => {
+    for (const { count } = source; source.count < count + 2; ) await setTimeout(1);
+  };
+  await measured();
   const until = process.hrtime.bigint() + 60_000_000n;
   while (process.hrtime.bigint() < until);
-  await turns(30);
+  await measured();
   const { maxSeconds, count } = delay.sample();
   delay.stop();
   assert.ok(maxSeconds > 0.04, `${maxSeconds}`);

@@ -1,4 +1,4 @@
-// real-time: the audit begins two seconds after an open
+// real-time: the addon's threads audit LevelDB's real files
 /** Stores in which LevelDB 1.20 has left newer versions below older ones, through the public API. */
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';

@@ -1,5 +1,5 @@
 /** themis shard compare over real LevelDB: a folder with replicas, and nodes. */
-// real-time: nodes elect leaders by the real clock
+// real-time: the shipped command compares real LevelDB files, also over sockets
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -9,8 +9,10 @@ import { unknownCall } from '../../../../src/network/frames/caller.js';
 import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { plant } from '../../../cluster/member/compare/planted-records.js';
+import { testKernel } from '../../../fixtures/addon.js';
 import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { patient } from '../../../promises/access.js';
 import { until } from '../../../promises/trial.js';
 import { runCli } from '../spawn-cli.js';
 
@@ -26,29 +28,32 @@ async function compare(...words: string[]) {
 }
 
 for (const kernel of [undefined, 'portable'] as const) {
-  test(`it names the keys that differ in a folder, kernel ${kernel ?? 'by default'}`, async () => {
-    const folder = temporaryFolder();
-    const flags = ['--dir', folder, ...(kernel ? ['--kernel', kernel] : [])];
-    let db = await open(folder, { ...engine, replicas: 3, shards: 1, kernel });
-    await db.batch(puts);
-    // The command reaches the process that has the store open.
-    const equal = await compare('--dir', folder);
-    assert.is(equal.exit, 0, equal.text);
-    assert.match(equal.text, /0 +equal\n +1 +equal\n$/);
-    await db.close();
-    await plant(await openLevelStore(stateIn(join(folder, 'node-2'))), planted);
-    const { exit, text } = await compare(...flags);
-    assert.is(exit, 3, text);
-    assert.match(text, /1 +different +key "a": other data than a quorum on node 2\n/);
-    assert.match(
-      text,
-      /2 keys from "c" to "c\\xff": .* node 2\n +the replica on node 2 is rebuilt/,
-    );
-    db = await open(folder, { ...engine, kernel });
-    const again = await compare('1', '--dir', folder);
-    await db.close();
-    assert.is(again.exit, 0, `the repair outlives the command: ${again.text}`);
-  });
+  testKernel(kernel)(
+    `it names the keys that differ in a folder, kernel ${kernel ?? 'by default'}`,
+    async () => {
+      const folder = temporaryFolder();
+      const flags = ['--dir', folder, ...(kernel ? ['--kernel', kernel] : [])];
+      let db = await open(folder, { ...engine, ...patient, replicas: 3, shards: 1, kernel });
+      await db.batch(puts);
+      // The command reaches the process that has the store open.
+      const equal = await compare('--dir', folder);
+      assert.is(equal.exit, 0, equal.text);
+      assert.match(equal.text, /0 +equal\n +1 +equal\n$/);
+      await db.close();
+      await plant(await openLevelStore(stateIn(join(folder, 'node-2'))), planted);
+      const { exit, text } = await compare(...flags);
+      assert.is(exit, 3, text);
+      assert.match(text, /1 +different +key "a": other data than a quorum on node 2\n/);
+      assert.match(
+        text,
+        /2 keys from "c" to "c\\xff": .* node 2\n +the replica on node 2 is rebuilt/,
+      );
+      db = await open(folder, { ...engine, kernel });
+      const again = await compare('1', '--dir', folder);
+      await db.close();
+      assert.is(again.exit, 0, `the repair outlives the command: ${again.text}`);
+    },
+  );
 }
 
 test('a store without replicas, and a shard that is none, are usage errors', async () => {
@@ -62,7 +67,12 @@ test('on nodes it names the keys, and a node that is down', async () => {
   const peers = await freeAddresses(3);
   const start = (at: number) => {
     const place = { directory: join(root, `${at + 1}`), listen: peers[at] ?? '', peers };
-    return startNode({ ...place, certificates: null, shards: 1, engine });
+    return startNode({
+      ...place,
+      certificates: null,
+      shards: 1,
+      engine: { ...engine, ...patient },
+    });
   };
   const flags = ['--insecure', '--endpoints', peers.join(), '-o', 'json'];
   const nodes = await Promise.all([start(0), start(1), start(2)]);

@@ -1,5 +1,5 @@
 /** Commands and real nodes: forwarded addresses, those of another cluster, and drains. */
-// real-time: nodes elect leaders, and commands wait for reports, by the real clock
+// real-time: commands reach real nodes through forwarded sockets
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -12,6 +12,7 @@ import { ClientNetwork } from '../../../api/client/client-network.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { onSockets } from '../../../api/server/socket-nodes.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { patient } from '../../../promises/access.js';
 import { until } from '../../../promises/trial.js';
 import { Machine } from '../in-process.js';
 import { runCli } from '../spawn-cli.js';
@@ -21,7 +22,7 @@ let nodes: RunningNode[] = [];
 
 test.before(async () => {
   const peers = await freeAddresses(3);
-  const engine = { segmentBytes: 2 << 20, computeThreads: 1 };
+  const engine = { segmentBytes: 2 << 20, computeThreads: 1, ...patient };
   const started = peers.map((listen, at) => {
     const directory = join(root, `${at}`);
     return startNode({ directory, listen, peers, certificates: null, shards: 1, engine });

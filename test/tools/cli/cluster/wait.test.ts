@@ -12,6 +12,7 @@ import { pollMs } from '../../../../src/tools/cli/cluster/await-change.js';
 import { lineMs } from '../../../../src/tools/cli/text/progress.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { patient } from '../../../promises/access.js';
 import { Machine } from '../in-process.js';
 
 const root = temporaryFolder();
@@ -22,7 +23,7 @@ let db: Themis;
 
 test.before(async () => {
   peers = await freeAddresses(4);
-  const engine = { computeThreads: 1, segmentBytes: MiB };
+  const engine = { computeThreads: 1, segmentBytes: MiB, ...patient };
   const shared = { peers, certificates: null, shards: 1, engine };
   nodes = await Promise.all(
     peers.map((listen, at) => startNode({ ...shared, listen, directory: join(root, `${at}`) })),

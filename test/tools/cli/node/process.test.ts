@@ -1,5 +1,5 @@
 /** Real nodes in processes of their own: probes, metrics, signals in each phase, taken ports. */
-// real-time: node processes must elect leaders before their clients' deadlines
+// real-time: real node processes get signals
 
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
