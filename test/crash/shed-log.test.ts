@@ -1,5 +1,5 @@
 /** Single deletes on a full disk where no snapshot fits: the state becomes the only local copy. */
-// real-time: elections must end before the deadlines of its calls
+// virtual-time: whole stores and clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';

@@ -1,5 +1,5 @@
 /** A call that the store refuses counts once, and as failed, however often it was tried. */
-// real-time: its nodes elect leaders by the real clock
+// virtual-time: whole stores and clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
@@ -14,12 +14,13 @@ import {
   must,
   ThemisError,
 } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { CallMeter } from '../../../src/runtime/slo/index.js';
 import { columns, shardAt, shardColumns } from '../../../src/runtime/slo/tally.js';
 import { bytes, clusterOptions, openOnDisk } from '../../api/database/cluster-world.js';
 import { finished, newMachine, openOn } from '../../crash/memory-machine.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
+import { virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
 
 const release = keepProcessAlive();
 test.after(release);
@@ -123,12 +124,12 @@ test('a node counts each of many puts once, although its session repeats them', 
   const options = clusterOptions({ shards: 1, segmentBytes: 512 * KiB });
   const disk = { fileSystem, stores: new MemoryStores() };
   const store = await openOnDisk(disk, options, fileSystem, true);
-  const calls = new CallMeter({ clock: nodeClock(), timers: nodeTimers() }, 'followed');
+  const calls = new CallMeter({ clock: virtualClock, timers: virtualTimers }, 'followed');
   const services = store.cluster.nodes.map((node, at) => {
     const host = must(node?.hosts[1], 'the node has the shard');
     return new ReplicaService(host, at + 1, 0, { calls, timedAt: 'replicas' });
   });
-  const deps = { timers: nodeTimers(), keepAlive: keepProcessAlive, services: () => services };
+  const deps = { timers: virtualTimers, keepAlive: keepProcessAlive, services: () => services };
   const { writer, leader } = routeOf(1, deps, { moved: () => undefined });
   const put = () => outcome(writer.write([{ type: 'put', key: bytes('k'), value: bytes('v') }]));
   const operations = async () => {
@@ -170,11 +171,11 @@ test('a commit counts unless its router repeats it, or counts it as given up', a
     ['THEMIS_OVERLOADED', 0, 0],
   ];
   for (const [code, ...counts] of cases) {
-    const calls = new CallMeter({ clock: nodeClock(), timers: nodeTimers() }, 'followed');
+    const calls = new CallMeter({ clock: virtualClock, timers: virtualTimers }, 'followed');
     await timedCommit(calls, commit, async () => code && new ThemisError(code, 'refused'));
     assert.equal(countsOf(calls), counts, `${code}`);
   }
-  const calls = new CallMeter({ clock: nodeClock(), timers: nodeTimers() }, 'followed');
+  const calls = new CallMeter({ clock: virtualClock, timers: virtualTimers }, 'followed');
   assert.throws(() => {
     return timedCommit(calls, commit, () => {
       throw new ThemisError('THEMIS_NOT_LEADER', 'refused');
