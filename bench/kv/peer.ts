@@ -12,6 +12,8 @@ export interface PeerOptions {
   readonly durability: DurabilityMode;
   /** Default: `buffer`. */
   readonly encoding?: Encoding;
+  /** About a kilobyte or more. */
+  readonly hasLongValues?: boolean;
 }
 
 export type PeerEntry<K = Uint8Array, V = Uint8Array> = readonly [key: K, value: V];

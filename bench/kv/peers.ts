@@ -60,6 +60,7 @@ export async function loadPeer(
     if (codeOf(error) === 'ERR_MODULE_NOT_FOUND') {
       return skipped(name, 'it is not installed', remedyFor(messageOf(error), folder));
     }
+    if (error instanceof RangeError) return skipped(name, error.message, 'use a newer Node.js');
     return skipped(name, messageOf(error).split('\n', 1)[0] ?? 'it cannot be loaded');
   }
 }

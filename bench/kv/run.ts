@@ -48,9 +48,10 @@ export async function runKv(
 ): Promise<Sample> {
   const workload = workloadNamed(run.workload);
   const module = await moduleOf(run.contestant, find);
-  const peer = await module.open(run.folder, { durability: workload.durability });
+  const valueBytes = valueBytesOf(workload.dataset, run.valueBytes);
+  const hasLongValues = valueBytes >= ycsbValueBytes;
+  const peer = await module.open(run.folder, { durability: workload.durability, hasLongValues });
   try {
-    const valueBytes = valueBytesOf(workload.dataset, run.valueBytes);
     const sample = await workload.run({
       ...run,
       peer,
@@ -68,9 +69,11 @@ export async function runKv(
 /** Fills a store with the dataset and closes it again, so that every run opens the same files. */
 export async function loadKv(load: KvLoad, find: FindPeer = loadPeer): Promise<void> {
   const module = await moduleOf(load.contestant, find);
-  const peer = await module.open(load.folder, { durability: 'buffered' });
+  const valueBytes = valueBytesOf(load.dataset, load.valueBytes);
+  const hasLongValues = valueBytes >= ycsbValueBytes;
+  const peer = await module.open(load.folder, { durability: 'buffered', hasLongValues });
   try {
-    const values = new ValueSource(load.seed, valueBytesOf(load.dataset, load.valueBytes));
+    const values = new ValueSource(load.seed, valueBytes);
     const key = load.dataset === 'ycsb' ? ycsbKeyOf : keyOf;
     // In random order, as data arrives: an ordered load would leave an LSM tree without overlap.
     const shuffle = new Shuffle(load.keys, load.seed);

@@ -1,4 +1,4 @@
-/** SQLite for one process: no file locks for each statement, a cache of 256 MiB, group commit. */
+/** SQLite for one process: no file locks for each statement, a cache of 320 MiB, group commit. */
 import { sqlitePeer } from './sqlite-peer.mjs';
 
 export { version } from './sqlite-peer.mjs';
@@ -8,6 +8,6 @@ export const writesOnly = false;
 export const loadsInOrder = true;
 
 export async function open(folder, options) {
-  const pragmas = ['locking_mode = EXCLUSIVE', 'cache_size = -262144'];
+  const pragmas = ['locking_mode = EXCLUSIVE', 'cache_size = -327680'];
   return sqlitePeer(folder, { ...options, pragmas, schedule: process.nextTick });
 }

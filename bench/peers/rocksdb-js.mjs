@@ -10,6 +10,8 @@ export const version = versions['rocksdb-js'];
 export const durability = { sync: 'put + syncWal in groups', buffered: 'put' };
 export const writesOnly = false;
 
+RocksDatabase.config({ blockCacheSize: 320 * 2 ** 20 });
+
 /** @param options `PeerOptions` of kv/peer.ts */
 export async function open(folder, options) {
   // Strings and objects have its default encodings: ordered-binary keys, MessagePack values.
@@ -19,23 +21,21 @@ export async function open(folder, options) {
     isBinary ? { keyEncoding: 'binary', encoding: 'binary' } : {},
   );
   const synced = groupCommit(() => db.syncWal(), process.nextTick);
-  const durable = async (write) => {
-    await write;
-    if (options.durability === 'sync') await synced({});
+  const durable = (write) => {
+    write();
+    return options.durability === 'sync' ? synced({}) : Promise.resolve();
   };
   const replace = (keys, change) => (transaction) => {
     const values = change(keys.map((key) => transaction.getSync(key)));
     for (const [at, key] of keys.entries()) transaction.putSync(key, values[at]);
   };
-  // Its transactions are optimistic.
-  const retried = { retryOnBusy: true, maxRetries: 1000 };
   return {
-    put: (key, value) => durable(db.put(key, value)),
-    del: (key) => durable(db.remove(key)),
+    put: (key, value) => durable(() => db.putSync(key, value)),
+    del: (key) => durable(() => db.removeSync(key)),
     get: async (key) => db.get(key),
     getSync: (key) => db.getSync(key),
     getMany: async (keys) => db.getMany(keys),
-    transact: (keys, change) => durable(db.transaction(replace(keys, change), retried)),
+    transact: (keys, change) => durable(() => db.transactionSync(replace(keys, change))),
     async load(entries) {
       for (const [key, value] of entries) db.putSync(key, value);
     },

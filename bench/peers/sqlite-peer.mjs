@@ -5,6 +5,11 @@ import { groupCommit } from './group-commit.mjs';
 
 export const version = createRequire(import.meta.url)('better-sqlite3/package.json').version;
 
+// Its addon would crash the process.
+if (Number.parseInt(version, 10) >= 13 && Number.parseInt(process.versions.node, 10) < 22) {
+  throw new RangeError(`its version ${version} needs Node.js 22 or newer`);
+}
+
 const same = (value) => value;
 const encodings = {
   buffer: { type: 'BLOB', encode: same, decode: same },
@@ -13,10 +18,11 @@ const encodings = {
 };
 
 /**
- * @param durability `sync` is synchronous=FULL (the log is synced at each commit).
- * @param schedule begins a commit of all writes that wait; without it each has its own.
+ * @param options.durability `sync` is synchronous=FULL (the log is synced at each commit).
+ * @param options.schedule begins a commit of all writes that wait; without it each has its own.
  */
-export function sqlitePeer(folder, { durability, encoding = 'buffer', pragmas = [], schedule }) {
+export function sqlitePeer(folder, options) {
+  const { durability, encoding = 'buffer', hasLongValues, pragmas = [], schedule } = options;
   const { type: column, encode, decode } = encodings[encoding];
   const db = new Database(`${folder}/peer.sqlite`);
   for (const pragma of pragmas) db.pragma(pragma);
@@ -24,8 +30,12 @@ export function sqlitePeer(folder, { durability, encoding = 'buffer', pragmas = 
   // Only macOS has such syncs, and no other sync is durable there.
   db.pragma('fullfsync = ON');
   db.pragma(`synchronous = ${durability === 'sync' ? 'FULL' : 'NORMAL'}`);
-  db.exec(`CREATE TABLE IF NOT EXISTS kv (k ${column} PRIMARY KEY, v ${column}) WITHOUT ROWID`);
-  const insert = db.prepare('INSERT OR REPLACE INTO kv VALUES (?, ?)');
+  // Without a rowid, each long row would take an overflow page.
+  const layout = hasLongValues ? '' : 'WITHOUT ROWID';
+  db.exec(`CREATE TABLE IF NOT EXISTS kv (k ${column} PRIMARY KEY, v ${column}) ${layout}`);
+  const insert = db.prepare(
+    'INSERT INTO kv VALUES (?, ?) ON CONFLICT DO UPDATE SET v = excluded.v',
+  );
   const remove = db.prepare('DELETE FROM kv WHERE k = ?');
   const select = db.prepare('SELECT v FROM kv WHERE k = ?').pluck();
   const range = db.prepare('SELECT k, v FROM kv WHERE k >= ? ORDER BY k LIMIT ?').raw();
