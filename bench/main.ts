@@ -255,6 +255,11 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       valueBytes: plan.valueBytes?.[0] ?? 256,
       oneNodeInFlight: plan.quick ? 64 : 1024,
       accounts: plan.quick ? 1_000 : 10_000,
+      loneCalls: plan.quick ? 20 : 1_000,
+      offeredRates: (plan.quick
+        ? [1, 2]
+        : [1, 2, 4, 8, 12, 16, 24, 32, 48, 64, 96, 128, 192, 256]
+      ).map((thousands) => 1000 * thousands),
       kills: plan.quick ? 1 : 30,
       rates: plan.quick
         ? { unary: 200, client: 200, steady: 200 }

@@ -134,6 +134,7 @@ export function planOf(options: BenchOptions) {
     peers: options.peers ?? ['all'],
     /** Keys of the workload `large` in `defaults`. */
     largeKeys: whole('keys', options.keys ?? (quick ? 5_000 : 3_000_000)),
+    ycsbKeys: whole('keys', options.keys ?? (quick ? 5_000 : 200_000)),
     /** Records and waiting jobs of `service`. */
     orders: whole('keys', options.keys ?? (quick ? 300 : 150_000)),
     waitingJobs: whole('keys', options.keys ?? 1_000),

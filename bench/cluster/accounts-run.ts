@@ -2,7 +2,7 @@
 import { must, ThemisError } from '../../src/runtime/base/index.js';
 import { closedLoop, createRandomSource, runInTurns, type Sample } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
-import { type Accounts, connectAccounts, loadEtcdClient } from './accounts.js';
+import { type Accounts, connectAccounts, loadClient } from './accounts.js';
 
 export const accountWorkloads = ['transfer', 'scan', 'mixed'] as const;
 export type AccountWorkload = (typeof accountWorkloads)[number];
@@ -48,7 +48,7 @@ export async function runAccounts(run: AccountsRun): Promise<AccountSamples> {
   const sides = [ours];
   try {
     if (etcd !== null) {
-      const client = must(await loadEtcdClient(), 'etcd3 is installed');
+      const client = must(await loadClient('etcd3'), 'etcd3 is installed');
       sides.push({ name: 'etcd', db: await client.connect(etcd.leader), servers: etcd.servers });
     }
     for (const { db } of sides) await fill(db, run.accounts);

@@ -1,11 +1,12 @@
-/** Members of etcd on loopback, as Debian's package has them, with its defaults. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+/** Members of etcd on loopback, from the PATH, with its defaults. */
+import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { must, ThemisError } from '../../src/runtime/base/index.js';
 import type { SuiteResult } from '../harness/index.js';
-import { loadEtcdClient } from './accounts.js';
+import { loadClient } from './accounts.js';
 import type { ClusterOptions } from './options.js';
+import { versionOf } from './primaries.js';
 import { endProcesses, freeAddresses, type KillableMembers } from './processes.js';
 
 const startMsMax = 30_000;
@@ -14,12 +15,6 @@ const retryMs = 20;
 interface EtcdStatus {
   readonly leader?: string;
   readonly header: { readonly member_id: string; readonly revision?: string };
-}
-
-/** The version that is installed, or null. */
-function etcdVersion(): string | null {
-  const { status, stdout } = spawnSync('etcd', ['--version'], { encoding: 'utf8' });
-  return status === 0 ? (/Version: (\S+)/.exec(stdout)?.[1] ?? 'unknown') : null;
 }
 
 export interface EtcdMembers extends KillableMembers {
@@ -34,7 +29,7 @@ export async function startEtcdPeer(
   { notes, versions }: SuiteResult,
   count = 3,
 ): Promise<EtcdMembers | null> {
-  const version = peers.includes('none') ? null : etcdVersion();
+  const version = peers.includes('none') ? null : versionOf('etcd');
   if (version === null) {
     notes.push('nothing to compare with: needs etcd-server as a peer');
     return null;
@@ -49,7 +44,7 @@ export async function startEtcdForClient(
   result: SuiteResult,
   count: number,
 ): Promise<EtcdMembers | null> {
-  const client = await loadEtcdClient();
+  const client = await loadClient('etcd3');
   if (client === null) {
     result.notes.push('etcd needs its client etcd3 (npm run bench:peers)');
     return null;

@@ -19,6 +19,10 @@ export interface ClusterOptions extends SuiteOptions, Timing {
   readonly kills: number;
   /** Ends those workloads. */
   readonly signal: AbortSignal;
+  /** Calls in one round of `lone`. */
+  readonly loneCalls: number;
+  /** Puts a second that `rates` offers, ascending. */
+  readonly offeredRates: readonly number[];
   /** Of `paced`, `secure` and `steady`, a second. */
   readonly rates: { readonly unary: number; readonly client: number; readonly steady: number };
 }

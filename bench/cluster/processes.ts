@@ -44,12 +44,15 @@ export function placeOf({ addresses, processes }: Pick<Members, 'addresses' | 'p
   return { at: { nodes: addresses }, servers: pidsOf(processes) };
 }
 
-export async function endProcesses(processes: readonly ChildProcess[]): Promise<void> {
+export async function endProcesses(
+  processes: readonly ChildProcess[],
+  signal: NodeJS.Signals = 'SIGKILL',
+): Promise<void> {
   const running = processes.filter((child) => child.exitCode === null && child.signalCode === null);
   await Promise.all(
     running.map(async (child) => {
       const ended = once(child, 'exit');
-      child.kill('SIGKILL');
+      child.kill(signal);
       await ended;
     }),
   );

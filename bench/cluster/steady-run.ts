@@ -9,7 +9,7 @@ import {
   type Timing,
 } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
-import { type Accounts, connectAccounts, loadEtcdClient } from './accounts.js';
+import { type Accounts, connectAccounts, loadClient } from './accounts.js';
 
 export interface SteadyRun extends Timing {
   readonly product: 'themis' | 'etcd';
@@ -42,5 +42,5 @@ export async function runSteady(run: SteadyRun): Promise<Sample> {
 
 async function connectTo({ product, address }: SteadyRun): Promise<Accounts> {
   if (product === 'themis') return connectAccounts([address]);
-  return must(await loadEtcdClient(), 'etcd3 is installed').connect(address);
+  return must(await loadClient('etcd3'), 'etcd3 is installed').connect(address);
 }

@@ -11,7 +11,9 @@ import { measureFailover } from './failover.js';
 import { measureIdle, measureMemory } from './footprint.js';
 import { measureOne, measureYcsb } from './forms.js';
 import { measureLeaderFaults } from './kills.js';
+import { measureLone } from './lone.js';
 import type { ClusterOptions } from './options.js';
+import { measureRates } from './rates.js';
 import { measureRestore } from './restore.js';
 import { measureSecure } from './secure.js';
 import { measureSteady } from './steady.js';
@@ -26,6 +28,8 @@ const groups: readonly (readonly [readonly string[], Measure])[] = [
   [['one'], measureOne],
   [['secure', 'secure-one'], measureSecure],
   [['steady'], measureSteady],
+  [['rates'], measureRates],
+  [['lone'], measureLone],
   [['memory'], measureMemory],
   [['idle'], measureIdle],
   [['kill'], measureLeaderFaults('kill')],

@@ -1,13 +1,23 @@
-/** Keys and values of 100 bytes in each encoding. A value names its key, and half of it is random. */
+/** Keys and values in each encoding. A value names its key, and half of it is random. */
 import { randomText } from '../harness/index.js';
-import { type Encoding, keyBytes, keyOf, stampedKey, stringKey, ValueSource } from '../kv/index.js';
+import {
+  type Encoding,
+  keyBytes,
+  keyOf,
+  stampedKey,
+  stringKey,
+  ValueSource,
+  ycsbStringKey,
+  ycsbValueBytes,
+} from '../kv/index.js';
 
 export const valueBytes = 100;
 const randomBytes = valueBytes / 2;
 
 export interface Codec {
   key(number: number): unknown;
-  value(number: number): unknown;
+  /** Only YCSB writes a key again with another `version`. */
+  value(number: number, version?: number): unknown;
   /** Whether a store returned the value of this key. */
   belongs(value: unknown, number: number, key: unknown): boolean;
 }
@@ -42,6 +52,22 @@ export function createCodec(encoding: Encoding): Codec {
     key: keyOf,
     value: (number) => values.next(number, 0),
     belongs: (value, number) => stampedKey(value as Uint8Array | undefined) === number,
+  };
+}
+
+/** YCSB's records as strings: | key | version | random | filler | */
+export function createYcsbCodec(keys: number): Codec {
+  // Hashing a key would take a good part of the time of a get.
+  const loaded = Array.from({ length: keys }, (_, number) => ycsbStringKey(number));
+  const key = (number: number): string => loaded[number] ?? ycsbStringKey(number);
+  const rest = filler.repeat(Math.ceil(ycsbValueBytes / filler.length));
+  return {
+    key,
+    value: (number, version = 0) => {
+      const head = `${key(number)} ${version} ${randomText(number, version, ycsbValueBytes / 2)}`;
+      return head + rest.slice(0, ycsbValueBytes - head.length);
+    },
+    belongs: strings.belongs,
   };
 }
 

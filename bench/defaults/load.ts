@@ -1,7 +1,7 @@
 /** Brings a store into the state in which it is measured: loaded, compacted and warm. */
 import { createRandomSource } from '../harness/index.js';
-import { type Encoding, moduleOf, Shuffle, untilWritesRest } from '../kv/index.js';
-import { createCodec } from './codecs.js';
+import { type Encoding, moduleOf, Shuffle, untilWritesRest, YcsbRecords } from '../kv/index.js';
+import { createCodec, createYcsbCodec } from './codecs.js';
 import { checkedGet, type Subject } from './operations.js';
 
 export interface SubjectOptions {
@@ -9,6 +9,7 @@ export interface SubjectOptions {
   /** An empty folder. */
   readonly folder: string;
   readonly encoding: Encoding;
+  readonly isYcsb: boolean;
   readonly keys: number;
   readonly seed: number;
 }
@@ -20,10 +21,14 @@ const warmKeysMax = 200_000;
 const warmInFlight = 64;
 
 export async function loadSubject(options: SubjectOptions): Promise<Subject> {
-  const { encoding, keys, seed } = options;
+  const { encoding, isYcsb, keys, seed } = options;
   const module = await moduleOf(options.contestant);
-  const peer: Subject['peer'] = await module.open(options.folder, { durability: 'sync', encoding });
-  const codec = createCodec(encoding);
+  const peer: Subject['peer'] = await module.open(options.folder, {
+    durability: 'sync',
+    encoding,
+    hasLongValues: isYcsb,
+  });
+  const codec = isYcsb ? createYcsbCodec(keys) : createCodec(encoding);
   // In random order, as data arrives: an ordered load would leave an LSM tree without overlap.
   const shuffle = new Shuffle(Math.max(1, keys), seed);
   for (let at = 0; at < keys; at += batchEntries) {
@@ -34,7 +39,8 @@ export async function loadSubject(options: SubjectOptions): Promise<Subject> {
     await peer.load(entries);
   }
   await peer.settle();
-  return { peer, codec, keys, random: createRandomSource(seed, 'defaults'), puts: 0 };
+  const random = createRandomSource(seed, 'defaults');
+  return { peer, codec, keys, random, records: new YcsbRecords(keys), puts: 0 };
 }
 
 export async function warmSubject(subject: Subject): Promise<void> {

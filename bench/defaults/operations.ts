@@ -1,7 +1,14 @@
 /** The operations that the suite `defaults` measures. Each checks the results of the store. */
 import { assert, must } from '../../src/runtime/base/index.js';
 import { closedLoop, type RandomSource, type Sample, syncLoop } from '../harness/index.js';
-import { Meter, type Peer, Shuffle } from '../kv/index.js';
+import {
+  Meter,
+  type Peer,
+  Shuffle,
+  type YcsbLetter,
+  type YcsbRecords,
+  ycsbRequests,
+} from '../kv/index.js';
 import { addToBalance, type Codec, readBalance } from './codecs.js';
 
 /** An open store, with the state that lasts from one window to the next. */
@@ -11,6 +18,7 @@ export interface Subject {
   readonly keys: number;
   /** Never restarts, or a later window would find the keys of an earlier one in the cache. */
   readonly random: RandomSource;
+  readonly records: YcsbRecords;
   puts: number;
 }
 
@@ -28,7 +36,10 @@ const putOrder = new Shuffle(100_000_000, 1);
 const auditedKeys = 2_000;
 const foreignValue = 'a read returns the value of its key';
 
-async function measure(window: Window, operation: () => Promise<unknown>): Promise<Sample> {
+async function measure(
+  window: Window,
+  operation: (sequence: number) => Promise<unknown>,
+): Promise<Sample> {
   const meter = new Meter();
   return meter.sample(await closedLoop({ ...window, ...meter, operation }));
 }
@@ -99,6 +110,25 @@ const put: Operation = async (subject, window) => {
   return sample;
 };
 
+function ycsb(letter: YcsbLetter): Operation {
+  return (subject, window) => {
+    const { peer, codec, records, random } = subject;
+    const requests = ycsbRequests(letter, records, random, {
+      read: (number) => checkedGet(subject, number),
+      write: (number) => peer.put(codec.key(number), codec.value(number, ++subject.puts)),
+      scan: async (number, count) => {
+        const start = codec.key(number);
+        let seen = 0;
+        await peer.visit(start, count, (_, value) => {
+          if (seen++ === 0) assert(codec.belongs(value, number, start), foreignValue);
+        });
+        assert(seen > 0 && seen <= count, 'a scan keeps its limit');
+      },
+    });
+    return measure(window, requests);
+  };
+}
+
 export const operations = {
   get,
   getsync,
@@ -107,5 +137,11 @@ export const operations = {
   'scan-10': scan(10, 'visit'),
   transfer,
   put,
+  a: ycsb('a'),
+  b: ycsb('b'),
+  c: ycsb('c'),
+  d: ycsb('d'),
+  e: ycsb('e'),
+  f: ycsb('f'),
 };
 export type OperationName = keyof typeof operations;

@@ -16,7 +16,7 @@ import {
   type SuiteResult,
   type Timing,
 } from '../harness/index.js';
-import { loadPeer, type PeerModule, themisName } from '../kv/index.js';
+import { loadPeer, type PeerModule, themisName, ycsbValueBytes } from '../kv/index.js';
 import type { DefaultsRequest } from './child.js';
 import { valueBytes } from './codecs.js';
 import { chooseWorkloads, type DefaultsWorkload, type Measurement } from './workloads.js';
@@ -27,6 +27,7 @@ export interface DefaultsSuiteOptions extends SuiteOptions, Timing {
   readonly peers: readonly string[];
   readonly cachedKeys: number;
   readonly largeKeys: number;
+  readonly ycsbKeys: number;
 }
 
 interface Entrant {
@@ -68,8 +69,9 @@ async function runWorkload(
   { name, encoding, size, measurements }: DefaultsWorkload,
   modules: readonly PeerModule[],
 ): Promise<Row[]> {
-  const { progress, seed } = options;
-  const keys = { empty: 0, cached: options.cachedKeys, large: options.largeKeys }[size];
+  const { progress, seed, cachedKeys, largeKeys, ycsbKeys } = options;
+  const keys = { empty: 0, cached: cachedKeys, large: largeKeys, ycsb: ycsbKeys }[size];
+  const isYcsb = size === 'ycsb';
   const entrants = modules.map((module): Entrant => {
     const entry = entryUrl('../defaults/child.js');
     return { module, child: new IsolatedProcess({ entry, name: `${name} of ${module.name}` }) };
@@ -81,7 +83,7 @@ async function runWorkload(
       entrants.map(({ module: { name: contestant }, child }) => {
         const folder = path.join(options.folder, contestant);
         fs.mkdirSync(folder);
-        return child.ask({ kind: 'load', contestant, folder, encoding, keys, seed });
+        return child.ask({ kind: 'load', contestant, folder, encoding, isYcsb, keys, seed });
       }),
     );
     await Promise.all(entrants.map(({ child }) => child.ask({ kind: 'warm' })));
@@ -90,7 +92,7 @@ async function runWorkload(
       const { operation, inFlight: writers } = measurement;
       const measured = rowsOf({
         workload: `${name}/${operation}`,
-        parameters: { writers, bytes: valueBytes, keys },
+        parameters: { writers, bytes: isYcsb ? ycsbValueBytes : valueBytes, keys },
         samples: await measureInTurns(options, measurement, entrants),
         durability: (contestant) => {
           return must(

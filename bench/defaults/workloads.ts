@@ -13,7 +13,7 @@ export interface Measurement {
 export interface DefaultsWorkload {
   readonly name: string;
   readonly encoding: Encoding;
-  readonly size: 'empty' | 'cached' | 'large';
+  readonly size: 'empty' | 'cached' | 'large' | 'ycsb';
   readonly measurements: readonly Measurement[];
 }
 
@@ -32,7 +32,12 @@ const allReads = [...concurrent, read('iterate-100'), read('scan-10')];
 const workloads: readonly DefaultsWorkload[] = [
   { name: 'strings', encoding: 'string', size: 'cached', measurements: allReads },
   { name: 'json', encoding: 'json', size: 'cached', measurements: basic },
-  { name: 'large', encoding: 'string', size: 'large', measurements: concurrent },
+  {
+    name: 'large',
+    encoding: 'string',
+    size: 'large',
+    measurements: [...concurrent, read('scan-10')],
+  },
   {
     name: 'transfers',
     encoding: 'string',
@@ -50,6 +55,16 @@ const workloads: readonly DefaultsWorkload[] = [
       { operation: 'put', inFlight: 1, contestants: [...readers, 'lmdb-blocking', inlineName] },
       { operation: 'put', inFlight: 64, contestants: [...transactors, 'classic-level-group'] },
     ],
+  },
+  {
+    name: 'ycsb',
+    encoding: 'string',
+    size: 'ycsb',
+    // The order that YCSB advises: the workloads that insert come last.
+    measurements: (['a', 'b', 'c', 'f', 'd', 'e'] as const).map((operation) => {
+      const contestants = [...always, 'lmdb-blocking', 'classic-level-group'];
+      return { operation, inFlight: 64, contestants };
+    }),
   },
   { name: 'buffers', encoding: 'buffer', size: 'cached', measurements: allReads },
 ];

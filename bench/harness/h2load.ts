@@ -31,7 +31,8 @@ export function hasLoadGenerator(): boolean {
 export async function loadUnary(load: UnaryLoad) {
   const { url, folder, inFlight, perSecond } = load;
   const [body, log] = [path.join(folder, 'request'), path.join(folder, 'calls')];
-  fs.writeFileSync(body, messageOf(load));
+  const value = load.call === 'put' ? 'a'.repeat(load.valueBytes) : undefined;
+  fs.writeFileSync(body, grpcMessageOf(loadedKey, value));
   fs.rmSync(log, { force: true });
   const connections = Math.ceil(inFlight / streamsMax);
   const words = [
@@ -54,17 +55,15 @@ export async function loadUnary(load: UnaryLoad) {
   return { calls, bytes: Number(/\((\d+)\) data/.exec(output)?.[1] ?? 0) };
 }
 
-/** Key (field 1) and value (field 2) of both protocols. */
-function messageOf({ call, valueBytes }: UnaryLoad): Buffer {
-  const length: number[] = [];
-  for (let rest = valueBytes; ; rest >>>= 7) {
-    length.push(rest > 0x7f ? (rest & 0x7f) | 0x80 : rest);
-    if (rest <= 0x7f) break;
-  }
-  const key = Buffer.from(`\x0a\x08${loadedKey}`);
-  const value = Buffer.concat([Buffer.from([0x12, ...length]), Buffer.alloc(valueBytes, 97)]);
-  const message = call === 'get' ? key : Buffer.concat([key, value]);
-  const prefix = Buffer.alloc(5);
-  prefix.writeUInt32BE(message.length, 1);
-  return Buffer.concat([prefix, message]);
+/** Key (field 1) and value (field 2) of both protocols, in ASCII, with gRPC's prefix. */
+export function grpcMessageOf(key: string, value?: string): Buffer {
+  const field = (tag: string, text: string): string => {
+    let [head, rest] = [tag, text.length];
+    for (; rest > 0x7f; rest >>>= 7) head += String.fromCharCode((rest & 0x7f) | 0x80);
+    return `${head}${String.fromCharCode(rest)}${text}`;
+  };
+  const fields = field('\x0a', key) + (value === undefined ? '' : field('\x12', value));
+  const message = Buffer.from(`\0\0\0\0\0${fields}`, 'latin1');
+  message.writeUInt32BE(fields.length, 1);
+  return message;
 }

@@ -11,6 +11,7 @@ export { entryUrl } from './entry-url.js';
 export { describeEnvironment, type Environment, renderEnvironment } from './environment.js';
 export { EventLoopMonitor, type EventLoopResult } from './event-loop.js';
 export {
+  grpcMessageOf,
   hasLoadGenerator,
   loadedKey,
   loadUnary,

@@ -6,7 +6,7 @@
  *
  * Outstanding requests are bounded: a further one waits, its clock running. A request that
  * has not been started `graceMs` after the last due time is abandoned and counted with the
- * latency it had reached by then.
+ * latency it had reached by then. A refused request counts as slower than any other.
  *
  * The generator wakes once a tick (a millisecond by default) and starts what is due, so up to one
  * tick of each latency is its own; a spinning generator would take a core from the store.
@@ -31,6 +31,8 @@ export interface OpenLoopOptions {
   /** How long unanswered requests are waited for at the end. Default: the duration. */
   readonly graceMs?: number;
   readonly operation: (sequence: number) => Promise<unknown>;
+  /** Picks the errors that are counted, and do not end the loop. */
+  readonly isRefusal?: (error: unknown) => boolean;
   readonly histogram: Histogram;
   readonly span: Span;
   readonly pacer: Pacer;
@@ -41,6 +43,7 @@ export interface OpenLoopResult {
   /** Counted requests that were due inside the window, the abandoned included. */
   readonly operations: number;
   readonly completed: number;
+  readonly refused: number;
   readonly abandoned: number;
   readonly elapsedMs: number;
   readonly outstandingHighest: number;
@@ -60,7 +63,7 @@ export async function openLoop(options: OpenLoopOptions): Promise<OpenLoopResult
   let next = 0;
   const outstanding = new Set<number>();
   let outstandingHighest = 0;
-  let completed = 0;
+  let [completed, refused] = [0, 0];
   let lastMs = startMs;
   let ended = false;
   let failure: { error: unknown } | null = null;
@@ -72,8 +75,12 @@ export async function openLoop(options: OpenLoopOptions): Promise<OpenLoopResult
     completed += 1;
     histogram.record((lastMs - dueMs(i)) * 1e6);
   };
-  const fail = (error: unknown): void => {
-    failure ??= { error };
+  const fail = (i: number, error: unknown): void => {
+    if (options.isRefusal?.(error) !== true) failure ??= { error };
+    outstanding.delete(i);
+    if (i < warmups || ended) return;
+    refused += 1;
+    histogram.record(Number.POSITIVE_INFINITY);
   };
 
   while ((next < total || outstanding.size > 0) && failure === null && pacer.nowMs() < giveUpMs) {
@@ -82,7 +89,10 @@ export async function openLoop(options: OpenLoopOptions): Promise<OpenLoopResult
       const i = next++;
       outstanding.add(i);
       if (outstanding.size > outstandingHighest) outstandingHighest = outstanding.size;
-      operation(first + i).then(() => settle(i), fail);
+      operation(first + i).then(
+        () => settle(i),
+        (error) => fail(i, error),
+      );
     }
     await pacer.pause(options.tickMs ?? 1);
   }
@@ -90,13 +100,14 @@ export async function openLoop(options: OpenLoopOptions): Promise<OpenLoopResult
   options.span.stop();
   if (failure !== null) throw (failure as { error: unknown }).error;
   const operations = total - warmups;
-  const abandoned = operations - completed;
+  const abandoned = operations - completed - refused;
   const endMs = pacer.nowMs();
   for (const i of outstanding) if (i >= warmups) histogram.record((endMs - dueMs(i)) * 1e6);
   for (let i = Math.max(next, warmups); i < total; i++) histogram.record((endMs - dueMs(i)) * 1e6);
   return {
     operations,
     completed,
+    refused,
     abandoned,
     elapsedMs: Math.max(lastMs - dueMs(warmups), Number.EPSILON),
     outstandingHighest,

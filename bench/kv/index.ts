@@ -11,4 +11,11 @@ export { inlineName, patient, themisPeerOf } from './themis.js';
 export { Meter } from './workload.js';
 export { workloadNames } from './workloads.js';
 export { untilWritesRest } from './write-rest.js';
-export { ycsbValueBytes, ycsbWorkloads } from './ycsb.js';
+export {
+  type YcsbLetter,
+  YcsbRecords,
+  ycsbRequests,
+  ycsbStringKey,
+  ycsbValueBytes,
+  ycsbWorkloads,
+} from './ycsb.js';

@@ -17,35 +17,40 @@ import {
   type RandomSource,
   ScrambledZipfian,
 } from '../harness/index.js';
-import { Meter, type Workload, type WorkloadContext } from './workload.js';
+import { Meter, type Workload } from './workload.js';
 
 export const ycsbValueBytes = 10 * 100;
 const scanRecordsMax = 100;
 
 type Operation = 'read' | 'update' | 'insert' | 'scan' | 'modify';
 
+export type YcsbLetter = 'a' | 'b' | 'c' | 'd' | 'e' | 'f';
+
 interface Mix {
-  readonly letter: string;
   readonly requests: 'zipfian' | 'latest';
   /** Shares that add up to 1. */
   readonly shares: Readonly<Partial<Record<Operation, number>>>;
 }
 
-const mixes: readonly Mix[] = [
-  { letter: 'a', requests: 'zipfian', shares: { read: 0.5, update: 0.5 } },
-  { letter: 'b', requests: 'zipfian', shares: { read: 0.95, update: 0.05 } },
-  { letter: 'c', requests: 'zipfian', shares: { read: 1 } },
-  { letter: 'd', requests: 'latest', shares: { read: 0.95, insert: 0.05 } },
-  { letter: 'e', requests: 'zipfian', shares: { scan: 0.95, insert: 0.05 } },
-  { letter: 'f', requests: 'zipfian', shares: { read: 0.5, modify: 0.5 } },
-];
+const mixes: Readonly<Record<YcsbLetter, Mix>> = {
+  a: { requests: 'zipfian', shares: { read: 0.5, update: 0.5 } },
+  b: { requests: 'zipfian', shares: { read: 0.95, update: 0.05 } },
+  c: { requests: 'zipfian', shares: { read: 1 } },
+  d: { requests: 'latest', shares: { read: 0.95, insert: 0.05 } },
+  e: { requests: 'zipfian', shares: { scan: 0.95, insert: 0.05 } },
+  f: { requests: 'zipfian', shares: { read: 0.5, modify: 0.5 } },
+};
+
+export function ycsbStringKey(number: number): string {
+  return `user${fnv64Decimal(number)}`;
+}
 
 export function ycsbKeyOf(number: number): Uint8Array {
-  return Buffer.from(`user${fnv64Decimal(number)}`, 'latin1');
+  return Buffer.from(ycsbStringKey(number), 'latin1');
 }
 
 /** Records that exist: those loaded, and inserts once they and all before are acknowledged. */
-class Records {
+export class YcsbRecords {
   #count: number;
   #next: number;
   readonly #early = new Set<number>();
@@ -79,71 +84,68 @@ function draw(random: RandomSource, shares: Mix['shares']): Operation {
   return 'read';
 }
 
-class YcsbRun {
-  readonly meter: Meter;
-  readonly #context: WorkloadContext;
-  readonly #mix: Mix;
-  readonly #records: Records;
-  readonly #choose: () => number;
-
-  constructor(context: WorkloadContext, mix: Mix) {
-    this.#context = context;
-    this.meter = new Meter(context.servers);
-    this.#mix = mix;
-    this.#records = new Records(context.keys);
-    const { random } = context;
-    if (mix.requests === 'latest') {
-      const latest = new LatestZipfian(context.keys);
-      this.#choose = () => latest.next(random, this.#records.count);
-    } else {
-      const zipfian = new ScrambledZipfian(context.keys);
-      this.#choose = () => zipfian.next(random);
-    }
-  }
-
-  async operation(sequence: number): Promise<void> {
-    const { peer, random, values } = this.#context;
-    const operation = draw(random, this.#mix.shares);
-    if (operation === 'insert') {
-      const number = this.#records.take();
-      await peer.put(ycsbKeyOf(number), values.next(number, sequence + 1));
-      this.#records.acknowledge(number);
-      this.meter.saw(sequence, 0, 0);
-      return;
-    }
-    const number = this.#choose();
-    const key = ycsbKeyOf(number);
-    if (operation === 'scan') {
-      const records = 1 + random.below(scanRecordsMax);
-      await peer.scan(key, records);
-      this.meter.saw(sequence, number, records);
-    } else if (operation === 'update') {
-      await peer.put(key, values.next(number, sequence + 1));
-      this.meter.saw(sequence, number, 0);
-    } else {
-      const value = await peer.get(key);
-      this.meter.check(number, value);
-      // Which record is the latest depends on how fast inserts are.
-      const digested = this.#mix.requests === 'latest' ? 0 : number;
-      this.meter.saw(sequence, digested, value?.length ?? 0);
-      if (operation === 'modify') await peer.put(key, values.next(number, sequence + 1));
-    }
-  }
+/** A store's calls, by the number of a record. `sequence` numbers the requests of a loop. */
+export interface YcsbCalls {
+  read(number: number, sequence: number): Promise<unknown>;
+  write(number: number, sequence: number): Promise<unknown>;
+  scan(number: number, count: number, sequence: number): Promise<unknown>;
 }
 
-export const ycsbWorkloads: readonly Workload[] = mixes.map((mix) => ({
-  name: `ycsb-${mix.letter}`,
-  dataset: 'ycsb',
-  changes: mix.letter !== 'c',
-  durability: 'sync',
-  writers: [64],
-  run: async (context) => {
-    const run = new YcsbRun(context, mix);
-    const result = await closedLoop({
-      ...context,
-      ...run.meter,
-      operation: (sequence) => run.operation(sequence),
-    });
-    return run.meter.sample(result);
-  },
-}));
+/** Returns the function that draws and runs the next request of a workload. */
+export function ycsbRequests(
+  letter: YcsbLetter,
+  records: YcsbRecords,
+  random: RandomSource,
+  calls: YcsbCalls,
+): (sequence: number) => Promise<unknown> {
+  const { requests, shares } = mixes[letter];
+  const keys = new (requests === 'latest' ? LatestZipfian : ScrambledZipfian)(records.count);
+  return (sequence) => {
+    const operation = draw(random, shares);
+    const number = operation === 'insert' ? records.take() : keys.next(random, records.count);
+    switch (operation) {
+      case 'read':
+        return calls.read(number, sequence);
+      case 'update':
+        return calls.write(number, sequence);
+      case 'insert':
+        return calls.write(number, sequence).then(() => records.acknowledge(number));
+      case 'scan':
+        return calls.scan(number, 1 + random.below(scanRecordsMax), sequence);
+      case 'modify':
+        return calls.read(number, sequence).then(() => calls.write(number, sequence));
+    }
+  };
+}
+
+export const ycsbWorkloads = (Object.keys(mixes) as YcsbLetter[]).map(
+  (letter): Workload => ({
+    name: `ycsb-${letter}`,
+    dataset: 'ycsb',
+    changes: letter !== 'c',
+    durability: 'sync',
+    writers: [64],
+    run: async (context) => {
+      const { peer, random, values } = context;
+      const meter = new Meter(context.servers);
+      // Which record is the latest depends on how fast inserts are.
+      const digested = (number: number): number => (letter === 'd' ? 0 : number);
+      const operation = ycsbRequests(letter, new YcsbRecords(context.keys), random, {
+        read: async (number, sequence) => {
+          const value = await peer.get(ycsbKeyOf(number));
+          meter.check(number, value);
+          meter.saw(sequence, digested(number), value?.length ?? 0);
+        },
+        write: async (number, sequence) => {
+          await peer.put(ycsbKeyOf(number), values.next(number, sequence + 1));
+          meter.saw(sequence, digested(number), 0);
+        },
+        scan: async (number, count, sequence) => {
+          await peer.scan(ycsbKeyOf(number), count);
+          meter.saw(sequence, number, count);
+        },
+      });
+      return meter.sample(await closedLoop({ ...context, ...meter, operation }));
+    },
+  }),
+);

@@ -1,11 +1,8 @@
-/**
- * The README's chart: a panel for each rate, with Themis and its best peer. It has no background,
- * and its colors have contrast with both white and black.
- */
-import { cached, type Figure, isRate, large, nodes, type Table, writes } from './figures.js';
+/** The README's chart: a panel for each rate, with Themis and its best peer. */
+import { cached, type Figure, isRate, large, nodes, type Table, writes, ycsb } from './figures.js';
 import { lineOf, type Results, standingOf, valueText } from './results.js';
+import { colors, svgOf, text } from './svg.js';
 
-const colors = { text: '#757e8a', subject: '#2f81f7', peer: '#8b949e' };
 const [panelsAcross, panelWidth, lineHeight] = [3, 280, 17];
 const panelHeight = 3 * lineHeight + 10;
 const [labelWidth, barWidthMax] = [92, 96];
@@ -13,6 +10,7 @@ const headings = [
   [cached, 'Embedded reads within the cache'],
   [large, 'Embedded reads of 3,000,000 keys'],
   [writes, 'Embedded, durable writes'],
+  [ycsb, 'Embedded, YCSB with 64 callers'],
   [nodes, 'Three nodes, beside three members of etcd'],
 ] as const;
 
@@ -20,8 +18,9 @@ export function chartOf(results: Results): string {
   const parts: string[] = [];
   let y = 0;
   for (const [table, heading] of headings) {
+    const figures = table.figures.filter((one) => isRate(one) && 'Themis' in lineOf(results, one));
+    if (figures.length === 0) continue;
     parts.push(text(0, y + 18, heading, 'font-size="16" font-weight="600"'));
-    const figures = table.figures.filter(isRate);
     for (const [at, figure] of figures.entries()) {
       const top = y + 44 + Math.floor(at / panelsAcross) * panelHeight;
       parts.push(panelOf(results, table, figure, (at % panelsAcross) * panelWidth, top));
@@ -31,10 +30,7 @@ export function chartOf(results: Results): string {
   parts.push(
     text(0, y + 4, 'Operations a second; longer is better. Each panel has its own scale.'),
   );
-  const [width, height] = [panelsAcross * panelWidth, y + 12];
-  const size = `width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"`;
-  const font = `font-family="Helvetica, Arial, sans-serif" font-size="12" fill="${colors.text}"`;
-  return `<svg xmlns="http://www.w3.org/2000/svg" ${size} ${font}>\n${parts.join('\n')}\n</svg>\n`;
+  return svgOf(panelsAcross * panelWidth, y + 12, parts);
 }
 
 function panelOf(results: Results, table: Table, figure: Figure, x: number, y: number): string {
@@ -54,8 +50,4 @@ function panelOf(results: Results, table: Table, figure: Figure, x: number, y: n
   });
   const title = text(x, y, figure.title.replaceAll('`', ''), 'font-size="13" font-weight="600"');
   return [title, ...bars].join('');
-}
-
-function text(x: number, y: number, words: string, style = ''): string {
-  return `<text x="${x}" y="${y}"${style && ` ${style}`}>${words}</text>`;
 }

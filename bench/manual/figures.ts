@@ -33,7 +33,7 @@ export interface Figure {
   readonly inFlight: number | null;
   /** Takes the place of the first column's contestants. */
   readonly contestant?: string;
-  /** A peer's column that stays empty, since the peer has no such operation. */
+  /** A peer's column that stays empty, since the peer does not take part. */
   readonly without?: string;
   /** Chooses among the rows of a workload that has several shapes. */
   readonly parameters?: Readonly<Record<string, number>>;
@@ -65,9 +65,10 @@ const stores = {
     lmdb: ['lmdb', 'lmdb-blocking'],
     'SQLite, tuned': ['better-sqlite3-tuned'],
     SQLite: ['better-sqlite3', 'better-sqlite3-group'],
+    'rocksdb-js': ['rocksdb-js'],
     'classic-level': ['classic-level', 'classic-level-group'],
   },
-  peers: ['lmdb', 'SQLite, tuned', 'SQLite', 'classic-level'],
+  peers: ['lmdb', 'SQLite, tuned', 'SQLite', 'rocksdb-js', 'classic-level'],
 };
 
 export const cached: Table = {
@@ -96,6 +97,7 @@ export const large: Table = {
     ['`get`, 64 in flight', rate, 'large/get', 64],
     ['`getSync`', rate, 'large/getsync'],
     ['scans of 100', rate, 'large/scan-100'],
+    ['scans of 10', rate, 'large/scan-10'],
   ),
 };
 
@@ -131,6 +133,20 @@ export const writes: Table = {
       ['transfers, 64 in flight', rate, 'transfers/transfer', 64],
     ).map((figure) => ({ ...figure, without: 'classic-level' })),
   ],
+};
+
+export const ycsb: Table = {
+  name: 'ycsb',
+  ...stores,
+  figures: of(
+    'ycsb',
+    ['A: 50 % reads, 50 % updates', rate, 'ycsb/a'],
+    ['B: 95 % reads, 5 % updates', rate, 'ycsb/b'],
+    ['C: reads only', rate, 'ycsb/c'],
+    ['D: 95 % reads of the latest, 5 % inserts', rate, 'ycsb/d'],
+    ['E: 95 % short scans, 5 % inserts', rate, 'ycsb/e'],
+    ['F: 50 % reads, 50 % read-modify-writes', rate, 'ycsb/f'],
+  ).map((figure) => ({ ...figure, without: 'SQLite' })),
 };
 
 const disk = named('diskPerByte', '× the data');
@@ -222,6 +238,39 @@ export const nodes: Table = {
   ],
 };
 
+const loneCalls: readonly (readonly [title: string, call: string, without?: string])[] = [
+  ['get', 'get'],
+  ['put', 'put'],
+  ['put if absent', 'absent'],
+  ['increment', 'increment', 'etcd'],
+  ['transfer', 'transfer'],
+  ['scan of 20', 'scan', 'Valkey'],
+];
+
+function loneTable(name: string, linesOf: (title: string, call: string) => Line[]): Table {
+  return {
+    name,
+    columns: {
+      Themis: ['themis client'],
+      PostgreSQL: ['PostgreSQL'],
+      Valkey: ['Valkey'],
+      etcd: ['etcd'],
+    },
+    peers: ['PostgreSQL', 'Valkey', 'etcd'],
+    figures: loneCalls.flatMap(([title, call, without = '']) => {
+      return of('lone', ...linesOf(title, call)).map((figure) => ({ ...figure, without }));
+    }),
+  };
+}
+
+const lone = loneTable('lone', (title, call) => [
+  [`${title}: median`, p50, `lone/${call}`],
+  [`${title}: p99`, p99, `lone/${call}`],
+]);
+const first = loneTable('first', (title, call) => [
+  [`${title}: first 1,000`, p50, `first/${call}`],
+]);
+
 export const steady: Table = {
   name: 'steady',
   columns: { Themis: ['themis client'], etcd: ['etcd'] },
@@ -291,9 +340,12 @@ export const tables = [
   large,
   queries,
   writes,
+  ycsb,
   ...Object.values(sizes),
   soak,
   nodes,
+  lone,
+  first,
   steady,
   alone,
   restarts,

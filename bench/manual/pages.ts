@@ -19,11 +19,14 @@ import {
   type Table,
   tables,
   writes,
+  ycsb,
 } from './figures.js';
+import { plotOf, rateLines } from './rates.js';
 import { lineOf, type Results, ratioText, standingOf, valueText } from './results.js';
-import { sectionNames } from './sections.js';
+import { longSections, sectionNames } from './sections.js';
 
 const resultsFile = 'docs/benchmarks.json';
+const plotFile = 'benchmarks.rates.svg';
 /** Runs of one program on one machine differ by a tenth. */
 const noise = 0.1;
 
@@ -33,10 +36,18 @@ export function readResults(root: string): Results {
 
 /** The contents of the files, by their paths from `root`. */
 export function filesOf(root: string, results: Results): Map<string, string> {
+  const rates = results.rates?.cells;
+  const plot = `![Latency of puts against the offered rate; the table has the figures](${plotFile})`;
   const blocks: Record<string, string[]> = {
     run: [...runLines(results), ...warning(results)],
     headlines: [...headlines(results), ...warning(results)],
-    ...Object.fromEntries(tables.map((table) => [table.name, tableLines(results, table)])),
+    rates: rates === undefined ? ['Not measured.'] : [plot, '', ...rateLines(rates)],
+    ...Object.fromEntries(
+      tables.map((table) => [
+        table.name,
+        [...tableLines(results, table), ...origin(results, table)],
+      ]),
+    ),
   };
   const pages = ['README.md', 'docs/BENCHMARKS.md'].map((page): [string, string] => {
     const marked = /<!-- bench:(\w+) -->\n[\s\S]*?<!-- \/bench -->/g;
@@ -48,7 +59,9 @@ export function filesOf(root: string, results: Results): Map<string, string> {
   });
   // A figure takes one line.
   const json = JSON.stringify(results, null, 2).replace(/\n {8,}|\n {6}(?=\})/g, ' ');
-  return new Map([...pages, ['docs/benchmarks.svg', chartOf(results)], [resultsFile, `${json}\n`]]);
+  const files = new Map(pages).set(resultsFile, `${json}\n`);
+  if (rates !== undefined) files.set(`docs/${plotFile}`, plotOf(rates));
+  return files.set('docs/benchmarks.svg', chartOf(results));
 }
 
 export function writeFiles(root: string, results: Results): void {
@@ -88,13 +101,23 @@ function warning(results: Results): string[] {
   return names.length === 0 ? [] : ['', text];
 }
 
+/** A long section is seldom repeated, so its table names its own run. */
+function origin(results: Results, { name }: Table): string[] {
+  const section = longSections.find((one) => one === name);
+  const result = section && results[section];
+  return result === undefined ? [] : ['', `Measured with ${result.run}: ${result.machine}.`];
+}
+
 function tableLines(results: Results, table: Table): string[] {
   const columns = Object.keys(table.columns).filter((column) => {
     return table.figures.some((figure) => column in lineOf(results, figure));
   });
   if (columns.length === 0) return ['Not measured.'];
   const hasPeers = table.peers.length > 0;
-  const rows = table.figures.map((figure) => {
+  const measured = table.figures.filter(
+    (figure) => Object.keys(lineOf(results, figure)).length > 0,
+  );
+  const rows = measured.map((figure) => {
     const line = lineOf(results, figure);
     const [best] = Object.values(line).toSorted(([a], [b]) => byMerit(figure, a, b));
     const cells = columns.map((column) => {
@@ -121,6 +144,7 @@ const jobs: readonly (readonly [job: string, Table, title: string])[] = [
   ['Gets beyond the cache', large, '`get`, one at a time'],
   ['Scans of 100 keys', cached, 'scans of 100'],
   ['Pages of 20 records by an index', queries, 'page of 20 by an index'],
+  ...ycsb.figures.map(({ title }) => [`YCSB ${title}`, ycsb, title] as const),
   ['Open of 1 GB after a kill', sizes['1 GB'], 'open after a kill'],
   ['Disk for 1 GB of JSON', sizes['1 GB'], 'disk'],
   ['Puts on three nodes', nodes, 'puts, 64 in flight'],
@@ -148,6 +172,8 @@ function headlines(results: Results): string[] {
 }
 
 function processorsOf(results: Results, figures: readonly Figure[]): string {
-  const machines = figures.flatMap(({ section }) => results[section]?.machine.split(',')[0] ?? []);
+  const machines = figures.flatMap(
+    ({ section }) => results[section]?.machine.replace(/,.*, (Node\.js \d+).*/, ', $1') ?? [],
+  );
   return [...new Set(machines)].join(' and ');
 }

@@ -9,6 +9,7 @@ import {
   isRate,
   type Table,
 } from './figures.js';
+import { rateCellsOf } from './rates.js';
 import type { SectionName } from './sections.js';
 
 export interface SectionResult {
@@ -39,7 +40,7 @@ export function resultOf(section: SectionName, report: BenchReport, method: stri
     versions: Object.entries(versions)
       .filter(([name]) => !/^themis|^C\+\+$|-(?:group|tuned|blocking)$/.test(name))
       .map((entry) => entry.join(' ')),
-    cells: cellsOf(section, rows),
+    cells: section === 'rates' ? rateCellsOf(rows) : cellsOf(section, rows),
   };
 }
 

@@ -19,6 +19,7 @@ const sections = {
   queries: [{ suite: 'service', workloads: ['queries'] }],
   transfers: [{ ...embedded, workloads: ['transfers'] }],
   writes: [{ ...embedded, workloads: ['writes'] }],
+  ycsb: [{ ...embedded, workloads: ['ycsb'], windows: 0.75 }],
   size1: [{ ...size, records: 1_000_000, overwrites: 2 }],
   size10: [{ ...size, records: 10_000_000 }],
   soak: [{ suite: 'soak' }],
@@ -34,28 +35,32 @@ const sections = {
   accounts: [
     { suite: 'cluster', workloads: ['transfer', 'scan', 'mixed'], warmupMs: 2_000, windows: 1.5 },
   ],
+  rates: [{ suite: 'cluster', workloads: ['rates'], rounds: 1, warmupMs: 8_000, windows: 5 }],
+  lone: [{ suite: 'cluster', workloads: ['lone'] }],
   // One long window: the median of short ones would leave out rare stalls.
   tls: [
     { suite: 'cluster', workloads: ['secure-one'], rounds: 1, warmupMs: 4_000, windows: 20 },
     { suite: 'cluster', workloads: ['secure'], rounds: 1, warmupMs: 5_000, windows: 5 },
   ],
-  steady: [{ suite: 'cluster', workloads: ['steady'], rounds: 1, warmupMs: 15_000, windows: 30 }],
+  steady: [{ suite: 'cluster', workloads: ['steady'], rounds: 1, warmupMs: 15_000, windows: 20 }],
+  coding: [{ suite: 'erasure', workloads: ['encode', 'decode'] }],
   footprint: [
     { suite: 'cluster', workloads: ['memory'], rounds: 1, warmupMs: 0, windows: 20 },
-    { suite: 'cluster', workloads: ['idle'], rounds: 1, windows: 60 },
+    { suite: 'cluster', workloads: ['idle'], rounds: 1, windows: 30 },
   ],
   restarts: [
     { suite: 'recovery', workloads: ['cluster', 'metadata', 'transactions'], isKilledOnly: true },
   ],
-  coding: [{ suite: 'erasure', workloads: ['encode', 'decode'] }],
 } satisfies Record<string, readonly Step[]>;
 
 export type SectionName = keyof typeof sections;
 export const sectionNames = Object.keys(sections) as SectionName[];
 
-/** The long sections run only when they are named. */
+/** These run only when they are named. */
+export const longSections: readonly SectionName[] = ['size10', 'soak'];
+
 export function chooseSections(asked: readonly string[]): readonly SectionName[] {
-  const usual = sectionNames.filter((name) => name !== 'size10' && name !== 'soak');
+  const usual = sectionNames.filter((name) => !longSections.includes(name));
   return chosenOf(sectionNames, asked, usual);
 }
 

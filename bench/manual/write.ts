@@ -8,7 +8,7 @@ import { packageFolder } from '../../src/runtime/io/index.js';
 import { type BenchReport, median } from '../harness/index.js';
 import { parseBenchArguments, renderReport, runBench } from '../main.js';
 import { planOf } from '../options.js';
-import { readResults, writeFiles } from './pages.js';
+import { filesOf, readResults, writeFiles } from './pages.js';
 import { resultOf } from './results.js';
 import { readSaved } from './saved.js';
 import { chooseSections, roundsOf, type SectionName, sourceOf } from './sections.js';
@@ -34,17 +34,20 @@ async function measure(section: SectionName): Promise<BenchReport> {
 function methodOf({ rows }: BenchReport, section: SectionName): string {
   const { suite } = sourceOf(section);
   if (suite === 'size' || suite === 'soak') return '1';
+  if (section === 'lone') return `${rounds}, of ${rows[0]?.result.operations} calls`;
   if (suite === 'erasure' || suite === 'recovery') return `${rounds}`;
   if (suite !== 'defaults') return roundsOf(section, plan);
   // A saved report may have other rounds and windows than this command line.
   const seconds = median(rows.map(({ result }) => result.elapsedMs / 1000));
-  return `${rows[0]?.perSecond.length}, in windows of ${Number(seconds.toFixed(1))} s`;
+  return `${rows[0]?.perSecond.length}, in windows of ${Math.round(seconds * 20) / 20} s`;
 }
 
 async function store(section: SectionName): Promise<void> {
   const report = savedFiles === null ? await measure(section) : readSaved(section, savedFiles);
   const result = resultOf(section, report, methodOf(report, section));
-  if (!quick) writeFiles(packageFolder, { ...readResults(packageFolder), [section]: result });
+  const results = { ...readResults(packageFolder), [section]: result };
+  // A quick run shows that the pages can be made.
+  (quick ? filesOf : writeFiles)(packageFolder, results);
 }
 
 const failed: string[] = [];

@@ -1,4 +1,4 @@
-/** etcd through its Node client, connected to the leader: an `Accounts` (cluster/accounts.ts). */
+/** etcd through its Node client, connected to the leader: see cluster/accounts.ts. */
 import { createRequire } from 'node:module';
 import { Etcd3 } from 'etcd3';
 
@@ -30,6 +30,9 @@ export async function connect(leader) {
     });
     return succeeded;
   };
+  const transact = async (keys, change) => {
+    while (!(await attempt(keys, change)));
+  };
   return {
     load: async (keys, value) => {
       for (let at = 0; at < keys.length; at += operationsMax) {
@@ -42,9 +45,19 @@ export async function connect(leader) {
       const { kvs } = await kv.range({ key: Buffer.from(gte), range_end: Buffer.from(lt) });
       return kvs.map(({ key, value }) => [key.toString(), value.toString()]);
     },
-    transact: async (keys, change) => {
-      while (!(await attempt(keys, change)));
+    transact,
+    get: async (key) => (await kv.range({ key: Buffer.from(key) })).kvs[0]?.value.toString(),
+    putIfAbsent: async (key, value) => {
+      const isAbsent = {
+        key: Buffer.from(key),
+        create_revision: 0,
+        target: 'Create',
+        result: 'Equal',
+      };
+      const { succeeded } = await kv.txn({ compare: [isAbsent], success: [putOf(key, value)] });
+      if (!succeeded) throw new RangeError(`${key} exists`);
     },
+    transfer: (from, to) => transact([from, to], ([a, b]) => [`${a - 1}`, `${Number(b) + 1}`]),
     close: async () => client.close(),
   };
 }

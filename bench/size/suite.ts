@@ -33,6 +33,8 @@ export interface SizeSuiteOptions extends StoreOptions {
 
 /** A loaded store rests two minutes for each gigabyte, and no longer than that. */
 const restMsMax = 120_000;
+/** classic-level only finishes its compactions. */
+const peerRestMsMax = 15_000;
 const restMsPerRecord = restMsMax / 1e6;
 
 type Phase = Awaited<ReturnType<typeof writeStore>>;
@@ -67,7 +69,8 @@ export async function runSizeSuite(options: SizeSuiteOptions): Promise<SuiteResu
 }
 
 function measureRest(store: SizedStore, progress: (line: string) => void) {
-  const ms = Math.min(restMsMax, store.records * restMsPerRecord);
+  const msMax = store.engine === 'classic-level' ? peerRestMsMax : restMsMax;
+  const ms = Math.min(msMax, store.records * restMsPerRecord);
   const step = { kind: 'rest', store, ms } as const;
   return startProcess(store, progress).ask<Record<string, number>>(step, true);
 }

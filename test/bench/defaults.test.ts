@@ -41,6 +41,11 @@ test('Themis runs every operation, and classic-level those that it has', async (
   assert.equal(fs.readdirSync(dir), []);
 });
 
+test('YCSB runs A to F on one store, with the inserts last', async () => {
+  const { rows } = await runBench({ ...tiny, workload: ['ycsb'], peers: ['none'] });
+  assert.is(rows.map(({ workload }) => workload.replace('ycsb/', '')).join(''), 'abcfde');
+});
+
 test('an unknown measurement is refused as usage', async () => {
   assert.is(await codeOfFailure(runBench({ ...tiny, workload: ['json/put'] })), 'THEMIS_USAGE');
 });

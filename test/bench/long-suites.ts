@@ -126,6 +126,16 @@ test('cluster kills a leader, wants certificates, restores, and runs YCSB', asyn
   for (const { contestant, result } of report.rows) assert.ok(result.operations > 0, contestant);
 });
 
+test('cluster offers rising rates, and makes lone calls', async () => {
+  const workload = ['rates', 'lone'];
+  const { rows } = await runBench({ ...tiny, suite: 'cluster', workload, seconds: 0.3 });
+  const calls = ['get', 'put', 'absent', 'increment', 'transfer', 'scan'];
+  assert.equal(
+    rows.map((row) => row.workload),
+    ['rates', 'rates', ...calls.flatMap((call) => [`first/${call}`, `lone/${call}`])],
+  );
+});
+
 test('recovery restarts on a log and on a cluster, in processes', async () => {
   const report = await runBench({ ...tiny, suite: 'recovery', keys: 300 });
   assert.equal(

@@ -131,4 +131,19 @@ test('an error of an operation ends the loop and is thrown', async () => {
   }
 });
 
+test('a refused request is counted, and is slower than every answer', async () => {
+  const histogram = new Histogram();
+  const { completed, refused, abandoned } = await openLoop({
+    ...{ ratePerSecond: 1000, warmupMs: 0, durationMs: 100, outstandingMax: 10 },
+    ...{ histogram, span: new Span(), pacer: new FakePacer() },
+    operation: async (sequence) => {
+      if (sequence % 10 === 0) throw new RangeError('full');
+    },
+    isRefusal: (error) => error instanceof RangeError,
+  });
+  assert.equal([completed, refused, abandoned], [90, 10, 0]);
+  assert.ok(histogram.percentile(90) <= 2e6);
+  assert.ok(histogram.percentile(91) > 1e12);
+});
+
 test.run();

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { emptyResult, rowsOf, sampleOfRate } from '../../bench/harness/index.js';
-import { cellsOf, tables } from '../../bench/manual/figures.js';
+import { cellsOf, type Figure, tables } from '../../bench/manual/figures.js';
 import { filesOf, readResults } from '../../bench/manual/pages.js';
+import { plotOf, rateCellsOf, rateLines } from '../../bench/manual/rates.js';
 import { lineOf } from '../../bench/manual/results.js';
 import { readSaved } from '../../bench/manual/saved.js';
 import { roundsOf, runManualSuite } from '../../bench/manual/sections.js';
@@ -23,11 +24,19 @@ test('pages and chart are written from the stored results', () => {
   }
 });
 
+/** The run of 0.4.0 on Node.js 20 lacks these figures. Every later run must have them. */
+function isNewerThanRun({ section, workload }: Figure): boolean {
+  const isOldRun = /Node\.js 20\./.test(results.reads?.machine ?? '');
+  return isOldRun && (section === 'ycsb' || section === 'lone' || workload === 'large/scan-10');
+}
+
 test('every figure is stored and shown, and each table is from one machine', () => {
   for (const { name, columns, figures } of tables) {
     assert.match(pages.get('docs/BENCHMARKS.md') ?? '', `<!-- bench:${name} -->`);
     const [subject = ''] = Object.keys(columns);
-    for (const figure of figures) assert.ok(subject in lineOf(results, figure), figure.title);
+    for (const figure of figures.filter((one) => !isNewerThanRun(one))) {
+      assert.ok(subject in lineOf(results, figure), figure.title);
+    }
     assert.is(new Set(figures.map(({ section }) => results[section]?.machine)).size, 1, name);
   }
 });
@@ -45,15 +54,18 @@ function writes(rates: Record<string, number>) {
 test('a peer counts with its best variant, and a loss is shown as one', () => {
   const cells = writes({
     ...{ themis: 1_000, 'themis-inline': 8_000, lmdb: 500, 'lmdb-blocking': 4_000 },
-    ...{ 'better-sqlite3': 9, 'better-sqlite3-tuned': 9, 'classic-level': 9 },
+    ...{ 'better-sqlite3': 9, 'better-sqlite3-tuned': 9, 'rocksdb-js': 9, 'classic-level': 9 },
   });
   const files = filesOf(root, { ...results, writes: { ...must(results.calls, 'stored'), cells } });
   const page = files.get('docs/BENCHMARKS.md') ?? '';
-  assert.match(page, '| puts, 64 writers | 1,000/s | **4,000/s** | 9/s | 9/s | 9/s | 0.25× |');
-  assert.match(page, '`inlineCommit` | **8,000/s** | 4,000/s | 9/s | 9/s | 9/s | 2.0× |');
   assert.match(
     page,
-    '| p99 of one writer | 1 ms | **0.25 ms** | 111 ms | 111 ms | 111 ms | 0.25× |',
+    '| puts, 64 writers | 1,000/s | **4,000/s** | 9/s | 9/s | 9/s | 9/s | 0.25× |',
+  );
+  assert.match(page, '`inlineCommit` | **8,000/s** | 4,000/s | 9/s | 9/s | 9/s | 9/s | 2.0× |');
+  assert.match(
+    page,
+    '| p99 of one writer | 1 ms | **0.25 ms** | 111 ms | 111 ms | 111 ms | 111 ms | 0.25× |',
   );
   assert.match(files.get('README.md') ?? '', '64 writers | 1,000/s | 4,000/s (lmdb) | 0.25× |');
 });
@@ -79,6 +91,16 @@ test('saved reports give a section the rows of its size, and a quick run gives n
 
 test('a section without one of its peers is not stored', () => {
   assert.throws(() => writes({ themis: 1_000, lmdb: 500 }), hasCode('THEMIS_TASK_FAILED'));
+});
+
+test('a percentile that falls on refused or unfinished puts has no latency', () => {
+  const samples = new Map(['themis client', 'etcd'].map((name) => [name, [sampleOfRate(500)]]));
+  const rows = rowsOf({ workload: 'rates', parameters: { rate: 1000 }, samples, durability: '' });
+  const amounts = { refusedShare: 0.02, unfinishedShare: 0.03 };
+  const cells = rateCellsOf(rows.map((row) => ({ ...row, amounts })));
+  assert.is(rateLines(cells)[2], '| Themis | 1,000/s | 500/s | 2 ms | none | none | 2 % | 3 % |');
+  assert.not.match(plotOf(cells), 'NaN');
+  assert.throws(() => rateCellsOf(rows.slice(0, 1)), hasCode('THEMIS_TASK_FAILED'));
 });
 
 test('a section that fails leaves the others their results', async () => {
