@@ -25,6 +25,7 @@ import { plotOf, rateLines } from './rates.js';
 import { lineOf, type Results, ratioText, standingOf, valueText } from './results.js';
 import { longSections, sectionNames } from './sections.js';
 
+export const tablePages = ['docs/BENCHMARKS.md', 'docs/BENCHMARKS-LATENCY.md'];
 const resultsFile = 'docs/benchmarks.json';
 const plotFile = 'benchmarks.rates.svg';
 /** Runs of one program on one machine differ by a tenth. */
@@ -49,7 +50,7 @@ export function filesOf(root: string, results: Results): Map<string, string> {
       ]),
     ),
   };
-  const pages = ['README.md', 'docs/BENCHMARKS.md'].map((page): [string, string] => {
+  const pages = ['README.md', ...tablePages].map((page): [string, string] => {
     const marked = /<!-- bench:(\w+) -->\n[\s\S]*?<!-- \/bench -->/g;
     const text = fs.readFileSync(path.join(root, page), 'utf8').replace(marked, (_, name) => {
       const lines = must(blocks[name], `a block called ${name}`);

@@ -1,11 +1,11 @@
-/** The figures of the README and of docs/BENCHMARKS.md are those of the stored run. */
+/** The figures of the README and of the pages of benchmarks are those of the stored run. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { emptyResult, rowsOf, sampleOfRate } from '../../bench/harness/index.js';
 import { cellsOf, type Figure, tables } from '../../bench/manual/figures.js';
-import { filesOf, readResults } from '../../bench/manual/pages.js';
+import { filesOf, readResults, tablePages } from '../../bench/manual/pages.js';
 import { plotOf, rateCellsOf, rateLines } from '../../bench/manual/rates.js';
 import { lineOf } from '../../bench/manual/results.js';
 import { readSaved } from '../../bench/manual/saved.js';
@@ -32,7 +32,7 @@ function isNewerThanRun({ section, workload }: Figure): boolean {
 
 test('every figure is stored and shown, and each table is from one machine', () => {
   for (const { name, columns, figures } of tables) {
-    assert.match(pages.get('docs/BENCHMARKS.md') ?? '', `<!-- bench:${name} -->`);
+    assert.match(tablePages.map((page) => pages.get(page)).join(), `<!-- bench:${name} -->`);
     const [subject = ''] = Object.keys(columns);
     for (const figure of figures.filter((one) => !isNewerThanRun(one))) {
       assert.ok(subject in lineOf(results, figure), figure.title);
