@@ -258,7 +258,7 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       loneCalls: plan.quick ? 20 : 1_000,
       offeredRates: (plan.quick
         ? [1, 2]
-        : [1, 2, 4, 8, 12, 16, 24, 32, 48, 64, 96, 128, 192, 256]
+        : [1, 2, 4, 8, 12, 16, 24, 32, 48, 64, 96, 128, 192, 256, 384, 512]
       ).map((thousands) => 1000 * thousands),
       kills: plan.quick ? 1 : 30,
       rates: plan.quick
