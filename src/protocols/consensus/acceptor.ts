@@ -66,6 +66,8 @@ export class Acceptor {
     this.#state.install({ index, ballot, chain }, membership, sessions);
     this.#baseSequence = this.#state.journal.sequence;
     if (this.#ballot !== this.#state.promised) return;
+    // A snapshot that contradicts the matched entries has replaced them.
+    if (this.#matched > this.#state.log.wholeTo) this.#restart(this.#ballot);
     this.#matched = Math.max(this.#matched, index);
     this.#owesAnswer = true;
     this.#answer();
@@ -97,6 +99,7 @@ export class Acceptor {
       });
       return;
     }
+    if (message.block !== null && this.#contradictsMatched(message.block)) return;
     const { sequence } = state.journal;
     this.#matched = Math.max(this.#matched, index);
     if (message.block !== null) {
@@ -117,7 +120,10 @@ export class Acceptor {
 
   #follow(ballot: Ballot): void {
     this.#state.follow(ballot);
-    if (this.#ballot === ballot) return;
+    if (this.#ballot !== ballot) this.#restart(ballot);
+  }
+
+  #restart(ballot: Ballot): void {
     this.#ballot = ballot;
     this.#matched = 0;
     this.#round = 0;
@@ -129,6 +135,12 @@ export class Acceptor {
   #diverges(previous: EntryName, block: EntryBlock | null): boolean {
     const last = Math.min(block?.lastIndex ?? 0, this.#state.wholeCommit);
     return this.#state.divergesAt(block && last > previous.index ? block.nameAt(last) : previous);
+  }
+
+  /** A leader never replaces its entries, so a block that would do so is ignored. */
+  #contradictsMatched(block: EntryBlock): boolean {
+    const last = Math.min(block.lastIndex, this.#matched);
+    return last >= block.firstIndex && this.#state.log.excludes(block.nameAt(last));
   }
 
   /** Whether the log has this entry. Discarded entries count, because they are committed. */

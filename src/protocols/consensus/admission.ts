@@ -1,9 +1,14 @@
 /**
- * Decides whose messages a replica accepts. An acceptor that lost its disk has lost its promises,
- * and a removed member lacks later decisions, so messages of both are dropped (docs/CONSENSUS.md,
- * Membership).
+ * Decides which messages a replica accepts. An acceptor that lost its disk has lost its promises,
+ * and a removed member lacks later decisions, so messages of both are dropped
+ * (docs/internals/CONSENSUS.md, Membership). So is a message that no correct node sends.
  */
-import type { MemberName, Membership } from './membership.js';
+import { isThemisError } from '../../runtime/base/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { type Ballot, epochMax, epochOf, nodeMax, nodeOf } from './ballot.js';
+import { type EntryBlock, entryKinds } from './entry-block.js';
+import { type MemberName, type Membership, votersOf } from './membership.js';
+import { decodeMembership } from './membership-codec.js';
 import type { GroupMessage, Message, StateHashMessage } from './message.js';
 
 /**
@@ -28,4 +33,58 @@ export function mayEnter(
   if (known !== undefined && known.incarnation > incarnation) return false;
   const isRemoved = removed.some((name) => name.node === node && name.incarnation >= incarnation);
   return !isRemoved && requests.has(message.type);
+}
+
+/** No cluster reaches this epoch. The epochs above it are left for the replica's own elections. */
+const receivedEpochMax = epochMax / 2;
+
+/**
+ * Checks the fields that the assertions of a replica rely on: a request has a ballot of its sender,
+ * no entry has a higher ballot than its message, and each membership is usable.
+ */
+export function isPlausible(
+  message: GroupMessage,
+  from: number,
+  to: number,
+  kernel: Kernel,
+): boolean {
+  const { ballot } = message;
+  if (epochOf(ballot) > receivedEpochMax) return false;
+  const proposer = nodeOf(ballot);
+  switch (message.type) {
+    case 'nack':
+      return epochOf(message.promised) <= receivedEpochMax;
+    case 'prepare':
+    case 'fetch':
+      return proposer === from;
+    case 'accept':
+      if (proposer !== from) return false;
+      return message.block === null || isPlausibleBlock(message.block, ballot, kernel);
+    case 'entries':
+      return message.blocks.every((block) => isPlausibleBlock(block, ballot, kernel));
+    case 'snapshot':
+      // A former leader finishes its copy under the ballot of the new leader.
+      return proposer !== 0 && proposer !== to && message.entryBallot <= ballot;
+    default:
+      return true;
+  }
+}
+
+function isPlausibleBlock(block: EntryBlock, ballot: Ballot, kernel: Kernel): boolean {
+  if (block.lastBallot > ballot || block.previousBallot > block.lastBallot) return false;
+  if (!block.hasKind(entryKinds.membership)) return true;
+  for (const { kind, payload } of block.entries()) {
+    if (kind === entryKinds.membership && !isUsableMembership(payload, kernel)) return false;
+  }
+  return true;
+}
+
+function isUsableMembership(payload: Uint8Array, kernel: Kernel): boolean {
+  try {
+    const membership = decodeMembership(payload, kernel);
+    return votersOf(membership).length > 0 && membership.removed.length <= nodeMax;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_MESSAGE_INVALID')) return false;
+    throw error;
+  }
 }

@@ -6,6 +6,7 @@
  */
 import { probe } from '../../runtime/base/index.js';
 import { type Ballot, ballotAbove } from './ballot.js';
+import type { EntryBlock } from './entry-block.js';
 import type { GroupState } from './group-state.js';
 import type { PromisedLog } from './log-choice.js';
 import { isMember, isVoter, type MemberName } from './membership.js';
@@ -146,7 +147,7 @@ export class Candidacy {
     else if (blocks.length === 0) this.outcome = 'failed';
     else {
       for (const block of blocks) {
-        if (!this.#continues(block.previous) || !this.#state.merge(block)) {
+        if (!this.#continues(block) || !this.#state.merge(block)) {
           this.outcome = 'failed';
           return;
         }
@@ -156,9 +157,13 @@ export class Candidacy {
     }
   }
 
-  #continues({ index, chain }: { index: number; chain: number }): boolean {
+  /** Whether the block's entries after the base follow an entry before the first hole. */
+  #continues(block: EntryBlock): boolean {
     const { log } = this.#state;
-    return index < log.base.index || log.nameAt(index)?.chain === chain;
+    if (block.lastIndex < log.base.index) return true;
+    const { index, ballot, chain } = block.nameAt(Math.max(block.firstIndex - 1, log.base.index));
+    const here = index <= log.wholeTo ? log.nameAt(index) : null;
+    return here?.ballot === ballot && here.chain === chain;
   }
 
   /** Tries entries for the first hole; the block after the hole validates them. */

@@ -5,6 +5,7 @@
  */
 import { assert, unreachable } from '../../runtime/base/index.js';
 import { Acceptor } from './acceptor.js';
+import { isPlausible } from './admission.js';
 import type { Ballot } from './ballot.js';
 import { Candidacy } from './candidacy.js';
 import {
@@ -250,6 +251,7 @@ export class PaxosGroup implements GroupReplica {
 
   #message(from: MemberName, message: GroupMessage, nowMs: number): void {
     const state = this.#state;
+    if (!isPlausible(message, from.node, state.self.node, state.kernel)) return;
     if (message.type === 'nack') {
       this.#nacked(message.promised);
       return;
