@@ -141,6 +141,9 @@ export class GroupLog {
     if (behind === null || block.lastIndex < hole.last || block.firstIndex > hole.last) return null;
     const part = block.part(Math.max(hole.first, block.firstIndex), hole.last);
     if (part.lastChain !== behind.chain || part.lastBallot !== behind.ballot) return null;
+    // A leader or a snapshot may have filled the hole's front from another log.
+    const isAdjacent = part.firstIndex === hole.first;
+    if (isAdjacent && this.nameAt(hole.first - 1)?.chain !== part.previousChain) return null;
     this.#insert(part);
     return part;
   }

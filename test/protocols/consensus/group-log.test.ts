@@ -92,6 +92,15 @@ test('what lies behind a hole names its last entry, and proves what fills it', (
   assert.equal(front.holes, [{ first: 4, last: 5 }]);
 });
 
+test('the back of a hole is not joined to a front of another log', () => {
+  const [first, lost, last] = blocksBehind(logStart, 3, [2, 3, 2]) as EntryBlock[];
+  const log = new GroupLog(logStart, [first, last] as EntryBlock[]);
+  const [other] = blocksBehind((first as EntryBlock).last, 2, [1]);
+  assert.ok(log.fillFront({ first: 3, last: 5 }, other as EntryBlock));
+  assert.is(log.fillBack({ first: 4, last: 5 }, lost as EntryBlock), null);
+  assert.equal(log.holes, [{ first: 4, last: 5 }]);
+});
+
 test('eviction takes whole blocks that may go, the oldest first, and no more than it must', () => {
   const blocks = blocksBehind(logStart, 1, [1, 1, 1, 1]);
   const each = (blocks[0] as EntryBlock).bytes;
