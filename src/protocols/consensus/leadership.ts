@@ -236,9 +236,9 @@ export class Leadership {
 
   /** Sends as many entries as the windows allow. */
   pump(): void {
-    if (this.isOver) return;
     const state = this.#state;
-    if (state.view.version !== this.#viewVersion) this.#applyView();
+    if (!this.isOver && state.view.version !== this.#viewVersion) this.#applyView();
+    if (this.isOver) return;
     const isNoticeDue = state.nowMs >= this.#noticeAtMs;
     if (isNoticeDue) this.#noticeAtMs = never;
     for (const progress of this.#progress.values()) {
