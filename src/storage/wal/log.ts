@@ -116,6 +116,7 @@ export class Log {
   #awaitsPoll = false;
   #ended = false;
   #failing: Promise<void> | null = null;
+  #isFailureReported = false;
   #fullListener: (() => void) | null = null;
 
   constructor(memory: Uint8Array, control: Int32Array, driver: LogDriver, inline?: InlineCommit) {
@@ -354,6 +355,7 @@ export class Log {
       await this.#driver.request('stop', null);
     } catch (error) {
       this.#settle();
+      this.#isFailureReported = true;
       this.listener.failed(error);
       throw error;
     }
@@ -412,7 +414,8 @@ export class Log {
   #settle(): void {
     const durable = Atomics.load(this.#control, logWords.durable) >>> 0;
     const units = unitsBetween(this.#durable, durable);
-    if (units === 0) return;
+    // `close` can report a failure before a pending watch returns.
+    if (units === 0 || this.#isFailureReported) return;
     const from = this.#durable;
     this.#durable = durable;
     this.#inFlight.take(from, units, (stream, index, position) =>
@@ -429,6 +432,7 @@ export class Log {
   async #reportFailure(): Promise<void> {
     const error = await this.#driver.failure();
     this.#failing = null;
+    this.#isFailureReported = true;
     this.listener.failed(error);
   }
 }

@@ -185,6 +185,25 @@ test('a failure is told once, and nothing is durable or taken after it', async (
   assert.is(it.heard.length, 2);
 });
 
+test('a watch that returns after `close` has reported a failure reports nothing', async () => {
+  const { loop, writer, memory, control } = new LoopUnderTest(folder(), { ringBytes: 1 << 16 });
+  const driver = new LogInlineDriver(loop, writer, () => undefined);
+  const watches: (() => void)[] = [];
+  driver.watch = (_seen, changed) => void watches.push(changed);
+  const log = new Log(memory, control, driver);
+  const heard: string[] = [];
+  log.listener = { durable: () => heard.push('durable'), failed: () => heard.push('failed') };
+  log.reserve(8);
+  log.append(1, 1, 9, 8);
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.is(loop.step().kind, 'worked');
+  loop.fail();
+  await log.close();
+  assert.is(watches.length, 1);
+  watches[0]?.();
+  assert.equal(heard, ['failed']);
+});
+
 test('closing writes what was appended, reports it, and proves it synced', async () => {
   const fs = folder();
   const it = world(fs);
