@@ -41,32 +41,30 @@ export interface Swarm extends NetworkFaults {
   readonly keptBytes: number;
 }
 
-/**
- * Some are simulations of their own: `engine`, a process with a whole cluster in it (engine/),
- * `percolator`, the same with transactions of that protocol, `restarts`, the same with many shards,
- * `sagas` and `transactions`, which such a process runs (sagas/, transactions/), `values`, large
- * values on devices (values/), `archive` (archive/), and `nodes`, `reads`, `five` and `two-away`,
- * where each node and client is a process (nodes/).
- */
+/** The values of `--profile`, by the level that they simulate (docs/internals/SIMULATION.md). */
 export const profiles = [
-  'swarm',
-  'power',
-  'calm',
-  'network',
-  'disk',
-  'crash',
-  'engine',
-  'percolator',
-  'restarts',
-  'values',
-  'sagas',
-  'transactions',
-  'archive',
-  'nodes',
-  'reads',
-  'one-round',
-  'five',
-  'two-away',
+  // Consensus, in this folder.
+  'swarm', // a random choice of all faults; the default
+  'power', // power cuts and crashes, with partitions and late packets
+  'calm', // no fault: only transfers of leadership and compactions
+  'network', // partitions, and packets that are lost, repeated, late or corrupt
+  'disk', // disks that are damaged, lost, slow, failing or full, with crashes
+  'crash', // crashes, pauses and steps of the clock
+  // One process with a whole cluster: engine/, sagas/, transactions/.
+  'engine', // a store with replicas
+  'percolator', // transactions of that protocol
+  'restarts', // 8 to 16 shards in little memory, on sound disks
+  'sagas', // transfers, a third of which fail; outcomes, balances and a service must agree
+  'transactions', // appends over three shards by two and three phases; no lock may remain
+  // Nodes and clients, each a process: nodes/.
+  'nodes', // reads, writes, scans, snapshots, commits over shards, large values and watches
+  'reads', // late links and slow disks, so that every kind of read races proposed writes
+  'one-round', // a node leads all shards and keeps losing one, beside one-round commits and cuts
+  'five', // five to seven nodes in zones, which change between three and five replicas
+  'two-away', // a script with five replicas and two absent nodes; no call for a key may fail
+  // Simulations of their own: values/, archive/.
+  'values', // large values on devices that vanish, rot or return from an old copy
+  'archive', // a slow and failing bucket, with changing writers, clock steps and restores
 ] as const;
 export type Profile = (typeof profiles)[number];
 
