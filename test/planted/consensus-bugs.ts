@@ -203,6 +203,24 @@ const driver: readonly SimulatedBug[] = [
   ),
 ];
 
+/** They cost only memory or messages at first, so `checkInvariants` finds them before an oracle. */
+const bookkeeping: readonly SimulatedBug[] = [
+  bug('replaced entries still count against the budget', 'protocols/consensus/group-log.js', [
+    `this.#blocks.pop();
+            this.#bytes -= block.bytes;`,
+    `this.#blocks.pop();`,
+  ]),
+  bug('a message that waited is sent at every sync', 'protocols/consensus/group-journal.js', [
+    `if (sent > 0)`,
+    `if (sent > 8)`,
+  ]),
+  bug('refused accepts stay in the window', 'protocols/consensus/follower-progress.js', [
+    `this.#inFlight = [];
+        this.#inFlightBytes = 0;`,
+    '',
+  ]),
+];
+
 export const consensusBugs: readonly SimulatedBug[] = [
   ...acceptor,
   ...leader,
@@ -211,4 +229,5 @@ export const consensusBugs: readonly SimulatedBug[] = [
   ...journal,
   ...state,
   ...driver,
+  ...bookkeeping,
 ];

@@ -18,6 +18,7 @@ import { Cluster } from './cluster.js';
 import { withoutMachine } from './determinism-guard.js';
 import { simulateEngine } from './engine/engine-simulation.js';
 import { Faults } from './faults.js';
+import { withInvariants } from './invariant-checks.js';
 import { NodesSimulation } from './nodes/nodes-simulation.js';
 import { Operator } from './operator.js';
 import { Oracles } from './oracles.js';
@@ -150,7 +151,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
     if (options.profile === 'transactions') return simulateTransactions(options, loaded);
     return new Simulation(options, loaded.kernel).run();
   };
-  return withoutMachine(run, options.say !== undefined);
+  return withoutMachine(() => withInvariants(run), options.say !== undefined);
 }
 
 /** Does work in a task of its own, where simulations can run. */

@@ -3,6 +3,7 @@
  * accepts entries from the leader of the highest ballot. Every answer is durable before it is sent
  * (group-journal.ts). Lower ballots get a nack that names the promise.
  */
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Ballot } from './ballot.js';
 import type { EntryBlock, EntryName } from './entry-block.js';
@@ -73,6 +74,17 @@ export class Acceptor {
     this.#answer();
   }
 
+  checkInvariants(): void {
+    const { promised, log, journal, durableIndex } = this.#state;
+    assert(this.#ballot <= promised, 'an acceptor has promised the ballot that it follows');
+    if (this.#ballot !== promised) return;
+    const { index, round } = this.#answered;
+    assert(this.#matched <= log.wholeTo, 'matched entries are in the log');
+    assert(index <= this.#matched && round <= this.#round, 'an acceptor answers what it received');
+    // A rebase journals durable entries again.
+    assert(index <= durableIndex || journal.isRebasing, 'acknowledged entries are durable');
+  }
+
   #fetch(from: MemberName, { group, ballot, first, last }: OfGroup<Fetch>): void {
     const { log, blockBytesMax } = this.#state;
     const all = log.blocksBetween(first, last, blockBytesMax);
@@ -83,6 +95,7 @@ export class Acceptor {
   #accept(message: OfGroup<Accept>): void {
     const state = this.#state;
     const { group, ballot, round } = message;
+    assert(ballot === state.promised, 'entries are accepted under the promised ballot');
     this.#follow(ballot);
     this.#round = Math.max(this.#round, round);
     const { previousIndex: index, previousBallot, previousChain: chain } = message;

@@ -43,5 +43,6 @@ export class AdaptiveTimeout {
       this.ms = Math.max(this.#minMs, this.ms / 2);
       this.#retainedUntilMs = nowMs + limits.timeoutRetainMs;
     }
+    assert(this.ms >= this.#minMs && this.ms <= this.#maxMs, 'a timeout stays in its range');
   }
 }

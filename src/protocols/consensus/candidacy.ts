@@ -4,7 +4,7 @@
  *
  * Invariant: it sends `prepare` only once its own promise is durable, so no ballot is used twice.
  */
-import { probe } from '../../runtime/base/index.js';
+import { assert, probe } from '../../runtime/base/index.js';
 import { type Ballot, ballotAbove } from './ballot.js';
 import type { EntryBlock } from './entry-block.js';
 import type { GroupState } from './group-state.js';
@@ -117,6 +117,7 @@ export class Candidacy {
           return;
         case 'done':
           if (this.#phase.membership === state.membership) {
+            assert(state.log.holes.length === 0, 'a leader has no hole');
             this.outcome = 'lead';
             return;
           }

@@ -188,4 +188,16 @@ export class FollowerProgress {
     this.state = 'snapshot';
     this.#logFirstIndex = firstIndex;
   }
+
+  checkInvariants(): void {
+    let before = 0;
+    let sum = 0;
+    for (const { lastIndex, bytes } of this.#inFlight) {
+      assert(lastIndex > before && lastIndex < this.nextIndex, 'accepts in flight ascend');
+      before = lastIndex;
+      sum += bytes;
+    }
+    assert(sum === this.#inFlightBytes, 'the bytes in flight are counted');
+    assert(this.#inFlight.length <= this.#limits.blocksMax, 'the window is bounded');
+  }
 }

@@ -62,6 +62,11 @@ export class GroupJournal {
     return this.#durable;
   }
 
+  /** Whether a base, or the entries that were journalled again after it, await their sync. */
+  get isRebasing(): boolean {
+    return this.#base !== null;
+  }
+
   append(record: JournalRecord, effects: GroupEffect[]): void {
     const sequence = ++this.#sequence;
     if (record.type === 'accept') this.#note(record.block, true);
@@ -91,6 +96,7 @@ export class GroupJournal {
     if (this.#base !== null && this.#base.sequence <= sequence) {
       const { needless } = this.#base;
       this.#base = null;
+      assert(needless < sequence, 'a journal is truncated only before a durable base');
       if (needless > 0) effects.push({ type: 'truncateJournal', sequence: needless });
     }
   }
@@ -109,6 +115,24 @@ export class GroupJournal {
     let index = whole;
     for (const { firstIndex } of this.#pending) index = Math.min(index, firstIndex - 1);
     return index;
+  }
+
+  checkInvariants(): void {
+    let before = 0;
+    for (const { sequence } of this.#settled) {
+      assert(sequence > before, 'runs of records ascend');
+      before = sequence;
+    }
+    before = this.#durable;
+    for (const { sequence } of this.#pending) {
+      assert(sequence > before && sequence <= this.#sequence, 'pending records await their sync');
+      before = sequence;
+    }
+    before = this.#durable + 1;
+    for (const { sequence } of this.#held) {
+      assert(sequence >= before && sequence <= this.#sequence, 'messages wait only for a sync');
+      before = sequence;
+    }
   }
 
   #note({ firstIndex, lastIndex, bytes }: EntryBlock, replaces: boolean): void {

@@ -215,6 +215,27 @@ export class GroupLog {
     for (let i = this.#from; i < this.#blocks.length; i++) yield this.#blocks[i] as EntryBlock;
   }
 
+  checkInvariants(): void {
+    let { index, chain } = this.#base;
+    let bytes = 0;
+    let holes = 0;
+    for (let i = this.#from; i < this.#blocks.length; i++) {
+      const block = this.#blocks[i] as EntryBlock;
+      if (block.firstIndex === index + 1) {
+        assert(block.previousChain === chain, 'adjacent blocks form a chain');
+      } else {
+        assert(block.firstIndex > index, 'blocks begin after the base, and do not overlap');
+        const hole = this.#holes[holes++];
+        assert(hole?.first === index + 1 && hole.last === block.firstIndex - 1, 'a gap is a hole');
+      }
+      index = block.lastIndex;
+      chain = block.lastChain;
+      bytes += block.bytes;
+    }
+    assert(holes === this.#holes.length, 'a hole is a gap');
+    assert(bytes === this.#bytes, 'the bytes of the blocks are counted');
+  }
+
   /** Position of the first block that ends at or after `index`. */
   #find(index: number): number {
     const isBefore = (at: number): boolean => (this.#blocks[at] as EntryBlock).lastIndex < index;

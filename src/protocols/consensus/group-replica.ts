@@ -24,4 +24,6 @@ export interface GroupReplica {
   nameAt(index: number): EntryName | null;
   /** Monotonic time of its next tick; Infinity when it is idle. */
   readonly wakeAtMs: number;
+  /** The checks that cost too much for production. The simulator calls it between steps. */
+  checkInvariants(): void;
 }

@@ -58,8 +58,8 @@ interface LoggedMembership {
 
 /**
  * Invariants: the promise and the commit index never fall; no committed entry is replaced;
- * `#memberships` is never empty, and ascends by index; only `compact` and `install` move the
- * journal's base, so the journal continues the snapshot that they name.
+ * no hole is committed; `#memberships` is never empty, and ascends by index; only `compact` and
+ * `install` move the journal's base, so the journal continues the snapshot that they name.
  */
 export class GroupState {
   readonly group: number;
@@ -169,6 +169,24 @@ export class GroupState {
     }
   }
 
+  checkInvariants(): void {
+    const { log } = this;
+    log.checkInvariants();
+    this.journal.checkInvariants();
+    assert(this.#commitIndex <= log.wholeTo, 'committed entries are in the log');
+    assert(log.base.index <= this.#reportedCommit, 'only reported entries leave the memory');
+    assert(this.#reportedCommit <= this.#commitIndex, 'reported entries are committed');
+    assert(this.#journalBase.index <= this.#commitIndex, "the journal's base is committed");
+    assert(this.#promised <= this.highest, 'a candidate goes above the promise');
+    let before = -1;
+    for (const { index } of this.#memberships) {
+      assert(index > before && index <= log.lastIndex, 'memberships ascend within the log');
+      before = index;
+    }
+    const oldest = this.#memberships[0];
+    assert(oldest !== undefined && oldest.index <= this.#commitIndex, 'a membership is committed');
+  }
+
   /** False when uncommitted entries fill the budget. */
   get hasRoom(): boolean {
     return this.log.bytes <= this.#keptBytesMax;
@@ -241,6 +259,10 @@ export class GroupState {
   }
 
   send(to: number, message: GroupMessage): void {
+    const { type } = message;
+    const bindsNothing = type === 'nack' || type === 'transfer' || type === 'entries';
+    const isDurable = this.journal.durableSequence >= this.promiseSequence;
+    assert(bindsNothing || isDurable, 'a ballot is used only when its promise is durable');
     this.effects.push({ type: 'send', to, message });
   }
 
@@ -354,7 +376,7 @@ export class GroupState {
   /** Cuts the log at the first hole: later entries were never chosen, the hole's may have been. */
   cutAtHole(): void {
     probe('log cut at a hole');
-    // Skips the check of `cutAfter`: committed slots in the hole come back from other logs.
+    assert(this.log.holes.length > 0, 'the log has a hole to cut at');
     this.#cut(this.log.wholeTo);
     this.#tailKnown = false;
     this.#leftEpoch = Number.POSITIVE_INFINITY;
@@ -372,6 +394,7 @@ export class GroupState {
   #cut(index: number): void {
     this.log.cutAfter(index);
     const kept = this.#memberships.filter((logged) => logged.index <= index);
+    assert(kept.length > 0, 'a cut leaves a membership');
     if (kept.length < this.#memberships.length) this.#memberships = kept;
   }
 
@@ -453,6 +476,7 @@ export class GroupState {
   /** Continues the log after a snapshot. */
   install(base: EntryName, membership: Membership, sessions: Uint8Array): void {
     const { log } = this;
+    assert(base.index >= this.#journalBase.index, "the journal's base never falls");
     // Entries after a hole may belong to the same log and may have been chosen, so they stay.
     const stays = base.index <= log.lastIndex && !log.excludes(base);
     this.#journalBase = base;

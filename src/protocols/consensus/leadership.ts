@@ -92,6 +92,7 @@ export class Leadership {
 
   propose(drafts: readonly EntryDraft[]): void {
     const state = this.#state;
+    assert(state.promised === this.ballot, 'a leader proposes under its promise');
     state.accept(blockOf(state.log.last, this.ballot, drafts, state.kernel));
   }
 
@@ -128,6 +129,8 @@ export class Leadership {
       state.refuseChange(result.why);
       return;
     }
+    assert(this.isReady && state.isMembershipCommitted, 'one change of membership at a time');
+    assert(result.membership.epoch === state.membership.epoch + 1, 'a change takes one epoch');
     const payload = encodeMembership(result.membership, state.kernel);
     this.propose([{ kind: entryKinds.membership, payload, client: 0, clientSequence: 0 }]);
     this.#followMembers();
@@ -259,6 +262,27 @@ export class Leadership {
     effects.push({ type: 'transferEnded', done: nodeOf(ballot) === this.#transfer.to });
   }
 
+  checkInvariants(): void {
+    const { log, membership, self } = this.#state;
+    assert(log.holes.length === 0, 'a leader has no hole');
+    const ballot = log.nameAt(this.#noopIndex)?.ballot ?? this.ballot;
+    const isOwn = ballot === this.ballot && log.last.ballot === this.ballot;
+    assert(isOwn, "the entries that are committed by counting have the leader's ballot");
+    let others = 0;
+    for (const { node, incarnation } of membership.members) {
+      if (node === self.node) continue;
+      others++;
+      const progress = this.#progress.get(node);
+      assert(progress?.name.incarnation === incarnation, 'a leader replicates to every member');
+      progress.checkInvariants();
+      assert(progress.matchIndex <= log.lastIndex, 'a member matches only proposed entries');
+      assert(progress.nextIndex <= log.lastIndex + 1, 'a member is sent no gap');
+      assert(progress.round <= this.#reads.round, 'a member confirms only rounds that began');
+    }
+    assert(others === this.#progress.size, 'a leader replicates only to members');
+    this.#reads.checkInvariants();
+  }
+
   #pumpTo(progress: FollowerProgress, isNoticeDue: boolean): void {
     const { log } = this.#state;
     while (progress.hasRoom && progress.nextIndex <= log.lastIndex) {
@@ -318,6 +342,7 @@ export class Leadership {
   #sendAccept(progress: FollowerProgress, block: EntryBlock | null = null): void {
     const state = this.#state;
     const { group, log, commitIndex } = state;
+    assert(block === null || !this.isOver, 'a leader that steps down sends no entries');
     const known = block?.previous ?? this.#previousOf(progress);
     const previous = known ?? log.last;
     assert(known !== null || progress.nextIndex <= log.base.index, 'what is kept has a name');
@@ -362,6 +387,7 @@ export class Leadership {
       return node === self.node ? never : (this.#progress.get(node)?.round ?? 0);
     });
     for (const { id, index } of this.#reads.confirmed(round)) {
+      assert(index >= this.#noopIndex, 'a read sees the commits of earlier leaders');
       effects.push({ type: 'readReady', id, index });
     }
     this.#confirm();
@@ -504,5 +530,13 @@ export class ReadIndex {
     const ids = this.#waiting.map(({ id }) => id);
     this.#waiting = [];
     return ids;
+  }
+
+  checkInvariants(): void {
+    let before = this.#round;
+    for (const { round } of this.#waiting) {
+      assert(round >= before && round <= this.#round + 1, 'a read awaits this round or the next');
+      before = round;
+    }
   }
 }

@@ -28,7 +28,10 @@ import type { GroupMessage } from './message.js';
 const never = Number.POSITIVE_INFINITY;
 const answerTypes = new Set(['promise', 'entries', 'accepted', 'refused', 'snapshotProgress']);
 
-/** Invariant: at most one of `#candidacy` and `#leadership` is set; with neither, it follows. */
+/**
+ * Invariants: at most one of `#candidacy` and `#leadership` is set, and it has the promised ballot;
+ * with neither, the replica follows.
+ */
 export class PaxosGroup implements GroupReplica {
   readonly #state: GroupState;
   readonly #acceptor: Acceptor;
@@ -174,16 +177,31 @@ export class PaxosGroup implements GroupReplica {
   }
 
   step(event: GroupEvent, nowMs: number, effects: GroupEffect[]): void {
-    this.#state.begin(nowMs, effects);
+    const state = this.#state;
+    const { promised, commitIndex, journalBase } = state;
+    state.begin(nowMs, effects);
     this.#isNew = false;
     this.#apply(event, nowMs);
     this.#leadership?.pump();
     this.#planElection(nowMs);
-    this.#state.end();
+    state.end();
+    assert(state.promised >= promised, 'the promise never falls');
+    assert(state.commitIndex >= commitIndex, 'the commit index never falls');
+    const isSnapshot = event.type === 'compact' || event.type === 'snapshotInstalled';
+    assert(isSnapshot || state.journalBase === journalBase, 'only a snapshot moves the base');
+    assert(this.#candidacy === null || this.#leadership === null, 'a replica has one role');
+    const proposer = this.#leadership ?? this.#candidacy;
+    assert(proposer === null || proposer.ballot === state.promised, 'a higher promise ends a role');
     const after = this.role;
     if (isSameRole(this.#reportedRole, after)) return;
     this.#reportedRole = after;
     effects.push({ type: 'role', role: after });
+  }
+
+  checkInvariants(): void {
+    this.#state.checkInvariants();
+    this.#acceptor.checkInvariants();
+    this.#leadership?.checkInvariants();
   }
 
   #apply(event: GroupEvent, nowMs: number): void {

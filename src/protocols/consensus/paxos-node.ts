@@ -149,6 +149,17 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     this.#outgoing = new Map();
   }
 
+  checkInvariants(): void {
+    for (const hosted of this.#hosted.values()) {
+      const { replica, leader, isCounted } = hosted;
+      replica.checkInvariants();
+      assert(hosted.membership === replica.membership, 'the peers follow each membership');
+      const isListed = this.#led.get(leader)?.has(hosted) === true;
+      assert(isListed === (isCounted || leader !== 0), 'a group is listed under its leader');
+      assert(this.#wakes.nextMs <= replica.wakeAtMs, 'a node wakes for each of its groups');
+    }
+  }
+
   #receive(envelope: Envelope, nowMs: number, effects: NodeEffect[]): void {
     const { from, to, toIncarnation, message } = envelope;
     const isForUs = toIncarnation === 0 || toIncarnation === this.#self.incarnation;

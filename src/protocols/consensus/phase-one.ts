@@ -11,6 +11,7 @@
  * committed by a quorum that has a member in common with those before and after it (Ongaro, 4.1),
  * so the choice is made again among the voters of the newer one, until nothing newer turns up.
  */
+import { assert } from '../../runtime/base/index.js';
 import type { GroupLog } from './group-log.js';
 import { bestOf, holdingOf, type PromisedLog } from './log-choice.js';
 import { type Membership, memberOf, quorumOf } from './membership.js';
@@ -145,6 +146,7 @@ export class PhaseOne {
   }
 
   #ask(asked: Asked): PhaseOneStep {
+    assert(this.#asked === null, 'a candidate has one fetch in flight');
     this.#asked = asked;
     const { from, first, last } = asked;
     return { kind: 'fetch', from, first, last };

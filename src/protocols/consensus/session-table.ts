@@ -109,6 +109,7 @@ export class WriteSessionTable {
     if (this.#sessions.has(client)) return;
     evictOldest(this.#sessions, this.#max - 1);
     this.#sessions.set(client, { sequence: 0, index: client });
+    assert(this.#sessions.size <= this.#max, 'a new session evicts an old one');
   }
 
   #read(bytes: Uint8Array, kernel: Kernel): void {

@@ -38,6 +38,7 @@ export class SingleVoter implements ReplicatedLog {
     deps.storage.listener = {
       durable: (stream, index, position) => {
         assert(stream === this.#stream && index <= this.#proposed, 'durable means proposed');
+        assert(index >= this.#committed, 'commits are in order');
         this.#committed = index;
         deps.committed(index, position);
       },

@@ -14,7 +14,7 @@
  * published as durable after it.
  */
 
-import { KiB, MiB } from '../../runtime/base/index.js';
+import { assert, KiB, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { isTransient, type TransientFailure } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
@@ -138,6 +138,15 @@ export class LogLoop {
     if (failure !== null) this.#takeOver(failure);
   }
 
+  /** The checks that cost too much for production. The simulator calls it between steps. */
+  checkInvariants(): void {
+    this.#writer.checkInvariants();
+    if (this.#unwrittenEnd === null) return;
+    const units = unitsBetween(this.#consumed, this.#unwrittenEnd);
+    const publishedUnits = unitsBetween(this.#consumed, this.#published);
+    assert(units > 0 && units <= publishedUnits, 'a failed batch is published and not durable');
+  }
+
   /** Seals the event loop's failed batch again, because a retry must write the same bytes. */
   #takeOver(failure: Error): void {
     const start = this.#ring.settle(this.#consumed);
@@ -170,6 +179,7 @@ export class LogLoop {
     }
     const sealed = this.#monotonicMs();
     const records = isRetry ? writer.retry() : writer.commit();
+    assert(writer.isSettled, 'a batch is published only after its write and sync');
     this.#unwrittenEnd = null;
     const { shedsLog } = refusalBits;
     if (writer.spacePlan.shedsLog) Atomics.or(this.#control, logWords.refusal, shedsLog);

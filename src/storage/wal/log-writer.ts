@@ -130,6 +130,12 @@ export class LogWriter {
     return this.#sequence * this.#store.segmentBytes + this.#offset;
   }
 
+  /** Whether every batch is written, and synced unless the mode is `buffered`. */
+  get isSettled(): boolean {
+    const isSynced = this.#mode === 'buffered' || this.#syncedPosition === this.position;
+    return this.#unwrittenBytes === 0 && isSynced;
+  }
+
   /** Sequence of the segment that is written. */
   get sequence(): number {
     return this.#sequence;
@@ -203,6 +209,7 @@ export class LogWriter {
   resume({ chain, number, syncedPosition, offset, stream, index }: LentTail): void {
     const records = number - this.#number;
     assert(records >= 0 && offset >= this.#offset, 'the log thread writes nothing during a loan');
+    assert(syncedPosition >= this.#syncedPosition, 'the synced position only grows');
     this.#chain = chain;
     this.#number = number;
     this.#syncedPosition = syncedPosition;
@@ -260,6 +267,7 @@ export class LogWriter {
       const { unneeded } = this.#sealed;
       if (unneeded.length > 0) this.#deps.retires?.(unneeded.at(-1) as number);
       for (const oldest of unneeded) {
+        assert(oldest < this.#sequence, 'the current segment stays');
         this.#store.retire(oldest);
         this.#sealed.removeOldest();
       }
@@ -406,6 +414,15 @@ export class LogWriter {
     }
   }
 
+  /** Makes no system call, so that it draws no fault of a simulated disk. */
+  checkInvariants(): void {
+    if (this.#state.kind !== 'open') return;
+    assert(this.#syncedPosition <= this.position, 'only written batches are synced');
+    assert(this.#unwrittenBytes === 0 || !this.#isRotating, 'a failed batch keeps its segment');
+    this.#sealed.checkInvariants(this.#sequence);
+    if (!this.#isRotating) this.#store.checkInvariants(this.#sequence);
+  }
+
   #closeFiles(): void {
     try {
       try {
@@ -438,6 +455,7 @@ export class LogWriter {
     const bytes = batchBlockBytes(batchHeaderBytes + recordsBytes);
     if (this.#lostUpTo > this.position) this.#rotate(bytes);
     while (this.#isRotating || this.#offset + bytes > this.#fileBytes) this.#rotate(bytes);
+    assert(this.#offset % 4096 === 0, 'a batch shares no block with an earlier one');
     this.#sealer.begin({
       segmentTag: this.#tag,
       chain: this.#chain,

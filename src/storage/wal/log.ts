@@ -7,7 +7,7 @@
  * sync returned (with `sync` durability); after `failed` nothing is reported durable any more.
  */
 
-import { KiB, ThemisError } from '../../runtime/base/index.js';
+import { assert, KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { InlineCommit } from './inline-commit.js';
@@ -15,7 +15,7 @@ import type { LogDriver } from './log-driver.js';
 import type { LogRequest } from './log-request.js';
 import type { LogUsage, LogWriter, LogWriterStatus } from './log-writer.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-import { logPhases, logWords, RingWriter, refusalBits, unitsBetween } from './ring.js';
+import { logPhases, logWords, RingWriter, refusalBits, unitBytes, unitsBetween } from './ring.js';
 import { levelWithState, type SpaceLevel, spaceLevels } from './space-plan.js';
 import type { RaisedField } from './superblock.js';
 
@@ -73,6 +73,16 @@ class InFlight {
       this.#tail++;
     }
     if (stream !== -1) taken(stream, index, position);
+  }
+
+  /** The records lie within `ringUnits` before the ring's head, in the order of their appends. */
+  checkInvariants(head: number, ringUnits: number): void {
+    let before = ringUnits;
+    for (let i = this.#tail; i < this.#head; i++) {
+      const units = unitsBetween(this.#positions[i & this.#mask] as number, head);
+      assert(units < before, 'records in flight are in order');
+      before = units;
+    }
   }
 
   #grow(): void {
@@ -328,6 +338,11 @@ export class Log {
     return this.#request('rest', stateBytes);
   }
 
+  /** The checks that cost too much for production. The simulator calls it between steps. */
+  checkInvariants(): void {
+    this.#inFlight.checkInvariants(this.#ring.head, this.memory.length / unitBytes);
+  }
+
   #request<T extends LogRequest>(task: T, ...parameters: Parameters<LogWriter[T]>) {
     return this.#driver.request<ReturnType<LogWriter[T]>>(task, parameters);
   }
@@ -417,6 +432,7 @@ export class Log {
     // `close` can report a failure before a pending watch returns.
     if (units === 0 || this.#isFailureReported) return;
     const from = this.#durable;
+    assert(units <= unitsBetween(from, this.#ring.head), 'only appended records become durable');
     this.#durable = durable;
     this.#inFlight.take(from, units, (stream, index, position) =>
       this.listener.durable(stream, index, position),

@@ -203,6 +203,7 @@ export class RingWriter {
   /** Takes the room of the record that was just written at the reserved offset. */
   advance(payloadBytes: number): void {
     this.#head = (this.#head + ((recordHeaderBytes + payloadBytes + 7) >>> 3)) >>> 0;
+    assert(unitsBetween(this.#tail, this.#head) <= this.#units, 'a record overwrites no other');
   }
 
   /** Discards the unpublished records after `position`. */

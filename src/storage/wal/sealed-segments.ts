@@ -56,6 +56,14 @@ export class SealedSegments {
     return pinned;
   }
 
+  checkInvariants(current: number): void {
+    let before = 0;
+    for (const { sequence } of this.#segments) {
+      assert(sequence > before && sequence < current, 'sealed segments precede the current one');
+      before = sequence;
+    }
+  }
+
   #needing(segment: SegmentExtent): number[] {
     return [...segment.lastIndexes]
       .filter(([stream, index]) => index > (this.#truncated.get(stream) ?? 0))

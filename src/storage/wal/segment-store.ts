@@ -11,14 +11,22 @@
  *   All three shrink at a `rest` (pool-limit.ts).
  * - With `lendsChanges` and enough space, this thread frees no segment and no spare.
  * - A long segment without a spare is allocated instead of filled, and a bulk load keeps no spares.
- * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
- *   the next one goes.
+ * - Sequences have no holes, except after a log has lost its end (LogTail.lostUpTo): segments leave
+ *   oldest first, each with a sync of the folder before the next one goes.
  * - Measuring free space deletes nothing: space-plan.ts decides, and `reclaimSpace` acts.
  * - A quota may allow less than the file system reports as free. Once that is detected, free space
  *   is probed by allocating it: only deletes are accepted while there is no ballast.
  */
 
-import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../../runtime/base/index.js';
+import {
+  alignUp,
+  assert,
+  isThemisError,
+  KiB,
+  MiB,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileSystem,
@@ -464,6 +472,13 @@ export class SegmentStore {
 
   close(): void {
     this.#spares.close();
+  }
+
+  /** `current`: the segment that the log writes. */
+  checkInvariants(current: number): void {
+    assert(this.#newest === current, 'the log writes its newest segment');
+    assert(this.#nextBytes <= this.segmentBytes, 'the positions of segments do not overlap');
+    assert(this.#borrowedBytes >= 0, 'borrowed space is returned once');
   }
 
   /** A full disk needs the space at once. */

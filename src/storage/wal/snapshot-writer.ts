@@ -164,6 +164,7 @@ export class SnapshotWriter {
 
   #flush(): void {
     const length = this.#used;
+    assert(length <= this.#chunkBytes || this.#chunkEntries === 1, 'a chunk is bounded');
     const bytes = chunkHeaderBytes + length;
     const payload = this.#chunk.subarray(chunkHeaderBytes, bytes);
     const index = indexEntries(payload, this.#chunkEntries);

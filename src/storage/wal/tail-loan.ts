@@ -8,6 +8,7 @@
  * The event loop never waits here. The log thread waits for one write at most.
  */
 import {
+  assert,
   codeOf,
   faultHints,
   isErrorCode,
@@ -92,7 +93,8 @@ export class TailLoan {
 
   giveBack(): void {
     if (this.#change(states.borrowed, states.offered)) return;
-    Atomics.store(this.#state, 0, states.kept);
+    const wasWanted = this.#change(states.wanted, states.kept);
+    assert(wasWanted, 'only the borrower gives the tail back');
     Atomics.notify(this.#state, 0);
   }
 

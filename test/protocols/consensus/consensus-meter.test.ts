@@ -37,6 +37,7 @@ function replicaAt(commitIndex: number): GroupReplica & { nextIndex: number; rol
     canPropose: true,
     wakeAtMs: Number.POSITIVE_INFINITY,
     step: () => undefined,
+    checkInvariants: () => undefined,
     blocksBetween: () => [],
     storedBy: () => 0,
     nameAt: () => logStart,

@@ -21,6 +21,7 @@ const ballot = ballotOf(2, 0, 1);
 function leaderOf(change: Partial<GroupDeps> = {}, recovered: Partial<RecoveredGroup> = {}) {
   const { state, effects } = stateOf(recovered, change);
   state.promise(ballot);
+  state.journal.durable(state.promiseSequence, effects);
   const leader = new Leadership(state, ballot, new Map());
   leader.pump();
   const accepted = (node: number, durableIndex: number, round = 0, incarnation = 1) => {

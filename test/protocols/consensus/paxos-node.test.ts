@@ -32,6 +32,7 @@ function membershipOf(...nodes: readonly number[]): Membership {
 
 /** A replica that notes its events and does what it is told. */
 class Scripted implements GroupReplica {
+  readonly checkInvariants = (): void => undefined;
   readonly events: GroupEvent[] = [];
   readonly view: ClusterView;
   membership: Membership;

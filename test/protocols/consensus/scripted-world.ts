@@ -234,6 +234,7 @@ export class ScriptedWorld {
   step(number: number, event: GroupEvent): void {
     const effects: GroupEffect[] = [];
     this.replica(number).step(event, this.nowMs, effects);
+    this.replica(number).checkInvariants();
     for (const effect of effects) this.#perform(this.node(number), effect);
     // These disks serve no entries, so a member that lags needs a snapshot.
     for (const effect of effects) {
