@@ -35,7 +35,6 @@ export {
   type RecoveredGroup,
 } from './group-event.js';
 export { GroupLog } from './group-log.js';
-export type { GroupObserver } from './group-observer.js';
 export type { GroupReplica } from './group-replica.js';
 export { readRecord, recordBytes, writeRecord } from './journal-codec.js';
 export type { BaseRecord, JournalRecord } from './journal-record.js';
@@ -57,9 +56,14 @@ export type {
   SnapshotProgress,
 } from './message.js';
 export { decodePacket, encodePacket } from './message-codec.js';
-export type { NodeEffect, NodeEvent, NodeGroupEffect } from './node-event.js';
 export { PaxosGroup } from './paxos-group.js';
-export { PaxosNode } from './paxos-node.js';
+export {
+  type GroupObserver,
+  type NodeEffect,
+  type NodeEvent,
+  type NodeGroupEffect,
+  PaxosNode,
+} from './paxos-node.js';
 export type { ReplicatedLog, WriteNumber } from './replicated-log.js';
 export { WriteSessionTable } from './session-table.js';
 export { SingleVoter } from './single-voter.js';

@@ -15,14 +15,65 @@ import type { ClusterView } from './cluster-view.js';
 import { Connectivity, type ConnectivityTiming } from './connectivity.js';
 import type { GroupEffect } from './group-effect.js';
 import type { GroupEvent } from './group-event.js';
-import type { GroupObserver } from './group-observer.js';
 import type { GroupReplica } from './group-replica.js';
 import { type MemberName, type Membership, memberOf } from './membership.js';
 import type { Envelope, Message, StateHashMessage } from './message.js';
-import type { NodeEffect, NodeEvent } from './node-event.js';
 import { type Divergence, StateHashes } from './state-hashes.js';
 
-export interface PaxosNodeDeps {
+export type NodeEvent =
+  /** A message arrived; its bytes were decoded for this cluster. */
+  | { readonly type: 'receive'; readonly envelope: Envelope }
+  /** A node has closed its connections to this one. */
+  | { readonly type: 'disconnected'; readonly node: number }
+  /** This node has work ahead that may stall it, until this time. */
+  | { readonly type: 'busy'; readonly untilMs: number }
+  /** The time of `wakeAtMs` has come. */
+  | { readonly type: 'tick' }
+  | { readonly type: 'group'; readonly group: number; readonly event: GroupEvent }
+  /** The node's log makes progress, or does not any more. */
+  | { readonly type: 'fitness'; readonly fit: boolean }
+  /** The state of a group, once `index` was applied, has this hash; members compare. */
+  | {
+      readonly type: 'stateHash';
+      readonly group: number;
+      readonly index: number;
+      readonly hash: bigint;
+    };
+
+export type NodeEffect =
+  /** All messages of this step to one node, in order. */
+  | { readonly type: 'send'; readonly to: number; readonly envelopes: readonly Envelope[] }
+  /** All effects of groups but `send`. */
+  | { readonly type: 'group'; readonly group: number; readonly effect: NodeGroupEffect }
+  /** A quorum has another state than that member at the same index. */
+  | {
+      readonly type: 'memberDiverged';
+      readonly group: number;
+      readonly node: number;
+      readonly index: number;
+    };
+
+export type NodeGroupEffect =
+  | Exclude<GroupEffect, { readonly type: 'send' }>
+  /** A quorum has another state than this node at the same index: the state must not be used. */
+  | { readonly type: 'stateDiverged'; readonly index: number };
+
+/** Observes the steps of replicas, for metrics; changes nothing. */
+export interface GroupObserver {
+  /** A replica was added to its node, before its first step. */
+  added(group: number, replica: GroupReplica): void;
+  removed(group: number): void;
+  /** One step of a replica: its event and effects, valid during the call. */
+  stepped(
+    group: number,
+    replica: GroupReplica,
+    event: GroupEvent,
+    effects: readonly GroupEffect[],
+    nowMs: number,
+  ): void;
+}
+
+interface PaxosNodeDeps {
   readonly self: MemberName;
   /** Higher at every start of this node. */
   readonly boot: number;
