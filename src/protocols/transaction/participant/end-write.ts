@@ -23,6 +23,7 @@ import { encodeRecord, recordKey } from '../common/record.js';
 import { commandBytesMax, type TickWrites } from '../common/tick-writes.js';
 import {
   type EndedState,
+  isDecided,
   isStagedAtHome,
   type LoggedState,
   operationsOf,
@@ -49,8 +50,7 @@ export function planEndWrite(
   state: LoggedState,
   isCommitted: boolean,
 ): EndWrite | null {
-  const isDecided = state.kind === 'committed' || state.kind === 'written';
-  if (isDecided && part.operations.length === 0) return null;
+  if (isDecided(state) && part.operations.length === 0) return null;
   const nextState = stateAfter(state, isCommitted);
   const key = recordKey(part.transaction);
   const recordWrite: CommandOperation =

@@ -23,6 +23,8 @@ export class ForgottenRecords {
   readonly #timers: Timers;
   readonly #hasBacklog: () => boolean;
   #names: string[] = [];
+  /** `#names`, and the names whose deletion is not committed yet. */
+  #undeleted = new Set<string>();
   #gathering: TimerHandle | null = null;
 
   constructor(writes: TickWrites, timers: Timers, hasBacklog: () => boolean) {
@@ -31,7 +33,13 @@ export class ForgottenRecords {
     this.#hasBacklog = hasBacklog;
   }
 
+  /** While true, the name cannot be used again: the deletion would remove the new record. */
+  has(transaction: string): boolean {
+    return this.#undeleted.has(transaction);
+  }
+
   add(transaction: string): void {
+    this.#undeleted.add(transaction);
     this.#names.push(transaction);
     if (this.#gathering === null) this.#gather(1);
   }
@@ -53,6 +61,7 @@ export class ForgottenRecords {
   /** Drops the queue when leadership is lost; the next leader deletes the records. */
   clear(): void {
     this.#names = [];
+    this.#undeleted = new Set();
     this.#gathering?.cancel();
     this.#gathering = null;
   }
@@ -61,7 +70,12 @@ export class ForgottenRecords {
     while (this.#names.length > 0) {
       const names = this.#names.splice(0, deletedMax);
       const operations = names.map((name) => ({ type: 'del', key: recordKey(name) }) as const);
-      await this.#writes.add({ operations, check: () => undefined, canWait: true });
+      const undeleted = this.#undeleted;
+      try {
+        await this.#writes.add({ operations, check: () => undefined, canWait: true });
+      } finally {
+        for (const name of names) undeleted.delete(name);
+      }
     }
   }
 }

@@ -2,7 +2,7 @@
  * Resolves abandoned transactions, in batches. A shard with a prepared part asks the home shard for
  * the outcome, and a home shard with a commit record sends the commit to the other shards.
  */
-import { breakAt, must, probe } from '../../../runtime/base/index.js';
+import { breakAt, malformed, must, probe } from '../../../runtime/base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
 import { isStagedAtHome, type Part, type PartEnd, type PartOutcome } from './part-state.js';
 import type { TransactionPeer } from './shard-commits.js';
@@ -70,6 +70,7 @@ export class Orphans {
   /** At the home shard, commits each transaction that all shards staged, and aborts the others. */
   async #decideStaged(transactions: readonly string[]): Promise<void> {
     const reach = this.#deps.reach();
+    if (reach === null) return;
     const asked = new Map<number, string[]>();
     for (const transaction of transactions) {
       const state = this.#deps.partOf(transaction)?.state;
@@ -83,9 +84,10 @@ export class Orphans {
     if (held !== null) await held;
     const missing = new Set<string>();
     const questions = Array.from(asked, async ([shard, wanted]) => {
-      const answers = await reach?.(shard).areStaged(wanted);
+      const answers = await reach(shard).areStaged(wanted);
+      checkAnswers(answers, wanted);
       for (const [at, transaction] of wanted.entries()) {
-        if (!must(answers?.[at], 'each has an answer')) missing.add(transaction);
+        if (!must(answers[at], 'each has an answer')) missing.add(transaction);
       }
     });
     await Promise.all(questions);
@@ -119,12 +121,14 @@ export class Orphans {
       if (held !== null) await held;
       probe('home finished an abandoned commit');
       const ends = transactions.map((transaction) => ({ transaction, isCommitted: true }));
-      await Promise.all(state.others.map((shard) => reach(shard).finishAll(ends)));
+      // `reach` may throw, which must not leave the earlier calls without a handler.
+      await Promise.all(state.others.map(async (shard) => reach(shard).finishAll(ends)));
     } else {
       const held = breakAt('commit: recovery');
       if (held !== null) await held;
       probe('home asked for an outcome');
       const answers = await reach(state.home).areCommitted(transactions);
+      checkAnswers(answers, transactions);
       const outcomes = parts.map((part, at) => {
         return { part, isCommitted: must(answers[at], 'each has an answer') };
       });
@@ -133,4 +137,9 @@ export class Orphans {
     // No shard will ask about these transactions again.
     if (reach === this.#deps.reach()) for (const part of parts) this.#deps.forget(part);
   }
+}
+
+function checkAnswers(answers: readonly boolean[], transactions: readonly string[]): void {
+  if (answers.length === transactions.length) return;
+  throw malformed('A shard has not given one answer for each transaction.');
 }

@@ -63,6 +63,10 @@ export function operationsOf({ operations }: Part): readonly CommandOperation[] 
   return operations instanceof EncodedOperations ? operations.decode() : operations;
 }
 
+export function isDecided(state: PartState): state is EndedState {
+  return state.kind === 'committed' || state.kind === 'written';
+}
+
 /** Whether this is the home shard's staged part, which determines the outcome. */
 export function isStagedAtHome(state: PartState): boolean {
   return state.kind === 'staged' && state.others.length > 0;
@@ -102,7 +106,7 @@ function stateOfRecord(record: Exclude<DecidedRecord<unknown>, { kind: 'written'
 
 /** The state of a part after its final write; null if that write deletes the part. */
 export function stateAfter(state: LoggedState, isCommitted: boolean): EndedState | null {
-  if (state.kind === 'committed' || state.kind === 'written') return state;
+  if (isDecided(state)) return state;
   if (state.kind === 'prepared' || !isCommitted) return null;
   const { home, others } = state;
   return others.length > 0 ? { kind: 'committed', others } : { kind: 'written', home };

@@ -48,6 +48,7 @@ import { type EndWrite, EndWriter, planEndWrite } from './end-write.js';
 import { ForgottenRecords } from './forgotten-records.js';
 import { Orphans } from './orphans.js';
 import {
+  isDecided,
   operationsOf,
   type Part,
   type PartEnd,
@@ -92,6 +93,8 @@ const done = Promise.resolve();
  * Invariants:
  * - A transaction's part is in `#parts` or in `#voting`, never in both.
  * - Only a `locked` part, which has no record, is aborted without a log write.
+ * - A decided part is never aborted, and its record is deleted only after its writes are applied.
+ * - A name is in use until its record is deleted.
  * - The sweep runs only while this replica leads.
  */
 export class Participant implements TransactionPeer, PartsOfShard {
@@ -272,8 +275,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
     });
     const before = part.state;
     const written = writes
-      ? this.#logWithWrites(transaction, part, value, options)
-      : this.#log(transaction, part, value, options);
+      ? this.#logWithWrites(part, value, options)
+      : this.#log(part, 'deciding', value, options);
     part.state = { kind: 'deciding', written };
     try {
       await written;
@@ -308,27 +311,27 @@ export class Participant implements TransactionPeer, PartsOfShard {
       part.state = state;
       meter.intents(part.operations.length);
     };
-    await this.#log(transaction, part, value, { ...options, check });
+    await this.#log(part, 'locked', value, { ...options, check });
     meter.staged((this.#deps.nowMs() - part.sinceMs) / 1000);
   }
 
-  /** Logs the record of a part whose keys are locked, unless it was aborted meanwhile. */
+  /** Logs the record of a part whose keys are locked, unless another call has changed the part. */
   #log(
-    transaction: string,
     part: Part,
+    expected: 'locked' | 'deciding',
     value: Uint8Array,
     write: Omit<TickWrite, 'operations'>,
     own: readonly CommandOperation[] = [],
   ): Promise<void> {
     const check = (): void => {
-      if (this.#parts.get(transaction) !== part) throw keysLocked();
+      if (part.isDropped || part.state.kind !== expected) throw keysLocked();
       write.check();
     };
-    const operations = [...own, { type: 'put', key: recordKey(transaction), value }] as const;
+    const operations = [...own, { type: 'put', key: recordKey(part.transaction), value }] as const;
     return this.#writes.add({ ...write, operations, check });
   }
 
-  async #logWithWrites(transaction: string, part: Part, value: Uint8Array, options: WriteCheck) {
+  async #logWithWrites(part: Part, value: Uint8Array, options: WriteCheck) {
     const { locks, nextIndex } = this.#deps;
     const operations = operationsOf(part);
     let endsAt = 0;
@@ -338,7 +341,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       part.operations = [];
     };
     const proposed = () => locks.release(part.lock, endsAt);
-    await this.#log(transaction, part, value, { ...options, check, proposed }, operations);
+    await this.#log(part, 'deciding', value, { ...options, check, proposed }, operations);
     locks.ended(part.lock, endsAt);
   }
 
@@ -386,17 +389,19 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const { transaction, state } = part;
     if (state.kind === 'locked') this.#abort(transaction, 'refused');
     if (state.kind === 'locked' || state.kind === 'deciding') return 'unlogged';
+    // A late abort cannot undo a commit.
+    if (isDecided(state) && !isCommitted) return 'unlogged';
     return planEndWrite(part, state, isCommitted) ?? 'ended';
   }
 
-  /** Queues the record for deletion, once every shard has written its part. */
+  /** Queues the record for deletion, once every shard has written. Ignores an unwritten part. */
   forget(transaction: string): void {
     const part = this.#parts.get(transaction);
     if (part !== undefined) this.#forget(part);
   }
 
   #forget(part: Part): void {
-    if (part.isDropped) return;
+    if (part.isDropped || !isDecided(part.state) || part.operations.length > 0) return;
     this.#dropPart(part);
     if (part.state.kind === 'committed') {
       this.#deps.meter.written((this.#deps.nowMs() - part.sinceMs) / 1000);
@@ -462,7 +467,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   /** A remote coordinator chooses the name, so one that is in use is refused like a conflict. */
   #take(transaction: string, keys: LockedKeys): Lock | null {
     if (this.#parts.has(transaction) || this.#voting.has(transaction)) return null;
-    return this.#deps.locks.take(keys);
+    return this.#forgotten.has(transaction) ? null : this.#deps.locks.take(keys);
   }
 
   #add(transaction: string, state: PartState, operations: Part['operations'], lock: Lock): Part {

@@ -107,7 +107,7 @@ const justPrepared: VotingState = {
 /**
  * Invariants:
  * - Only a prepared part votes, commits or aborts, and its election number never decreases.
- * - A message is answered only when the resulting state is durable.
+ * - A message other than `forget` is answered only when the resulting state is durable.
  * - `#verdicts` holds at most `recentVerdictsMax` outcomes, all from the current leadership term.
  */
 export class VotingParts {
@@ -143,8 +143,9 @@ export class VotingParts {
   /** Restores a record of an earlier leader. */
   restore(transaction: string, record: VotingRecord): void {
     if (record.kind === 'vote') {
-      const part = must(this.#parts.get(transaction), 'a vote follows the record of its part');
-      part.state = { kind: 'prepared', vote: record.vote };
+      const part = this.#parts.get(transaction);
+      // A discarded range may have taken the part's record, and left its vote.
+      if (part?.state.kind === 'prepared') part.state = { kind: 'prepared', vote: record.vote };
       return;
     }
     const { position } = record;
