@@ -1,6 +1,11 @@
 /** Bugs that only an assertion of the product catches: without it, the named test passes. */
 import type { PlantedBug } from './run-planted.js';
 
+const anyCalls = {
+  test: 'test/protocols/transaction/any-calls.test.js',
+  expects: 'no sequence of calls trips an assertion',
+};
+
 export const invariantBugs: readonly PlantedBug[] = [
   {
     name: 'a mark replaces a batch that waits for its retry',
@@ -25,5 +30,19 @@ export const invariantBugs: readonly PlantedBug[] = [
     replace: '',
     test: 'test/cluster/replica/shards/snapshot-receiver.test.js',
     expects: 'a snapshot arrives in parts',
+  },
+  {
+    name: 'an abort in memory keeps the lock of its part',
+    file: 'src/protocols/transaction/participant/participant.js',
+    find: `this.#deps.meter.aborted(reason);`,
+    replace: 'return;',
+    ...anyCalls,
+  },
+  {
+    name: 'every sweep queues an orphan again',
+    file: 'src/protocols/transaction/participant/orphan-queue.js',
+    find: 'part.isQueued = true;',
+    replace: '',
+    ...anyCalls,
   },
 ];

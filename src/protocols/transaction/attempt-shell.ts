@@ -7,7 +7,7 @@
  * call fails, so the callback never sees two versions; an ended attempt has no open cursor.
  */
 
-import { groupBy, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { assert, groupBy, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
 import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
@@ -169,6 +169,7 @@ export abstract class AttemptShell implements Attempt {
     range: KeyRange,
     { open, track, check }: Pick<TransactionCursorDeps, 'open' | 'track' | 'check'>,
   ): StoreCursor {
+    assert(!this.hasEnded, 'an ended attempt opens no cursor');
     const whole = spanOf(range);
     const read: KeySpan[] = [];
     this.notePartlyRead(whole, read);

@@ -138,6 +138,8 @@ export abstract class LeanAttempt implements Attempt {
     if (this.#stage !== 'lean') return this.#stage;
     return this.beginGeneral((general) => {
       assert(general.adopt !== undefined, 'the attempts of a plain store are local');
+      assert(this.#stage === 'lean', 'an attempt is upgraded once');
+      assert(this.#writes.length === (this.#writeHashes?.length ?? 0), 'each write has its hash');
       this.#stage = general;
       general.write(this.#writes, 'stable');
       if (this.#reads !== null) general.adopt(this.#version, this.#reads);
@@ -154,6 +156,7 @@ export abstract class LeanAttempt implements Attempt {
   }
 
   protected proposed(): void {
+    assert(this.#stage === 'lean', 'an upgraded attempt does not commit as a lean attempt');
     this.#stage = 'proposed';
   }
 

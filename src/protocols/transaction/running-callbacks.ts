@@ -39,6 +39,7 @@ export class RunningCallbacks {
       if (isOver) return;
       isOver = true;
       timer.cancel();
+      assert(this.#running[index] === interrupt, 'a callback keeps its index until it settles');
       this.#running[index] = null;
       this.#free.push(index);
       attempt.endCallback();

@@ -25,6 +25,7 @@ export class TransactionPermits {
       this.#taken--;
       return;
     }
+    assert(this.#taken === limits.transactionsAtOnce, 'a transaction waits only without a permit');
     queue.delete(next);
     next();
   }

@@ -11,7 +11,7 @@
  * In a plain store the first attempt begins *lean*, outside of that loop (lean-transactions.ts). If
  * it is upgraded, the loop takes it over at step 2.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { Attempts, RunningAttempt } from './attempts.js';
@@ -75,7 +75,8 @@ export class TransactionRunner implements Transactions {
     if (this.#lean === undefined || this.#closed !== null) return false;
     // Fewer transactions than permits: one is free, and nobody waits for it.
     if (this.#unfinished >= limits.transactionsAtOnce) return false;
-    void this.#enter();
+    const permitted = this.#enter();
+    assert(permitted === null, 'a lean transaction has its permit at once');
     this.#lean.run(work, budget);
     return true;
   }
@@ -137,6 +138,7 @@ export class TransactionRunner implements Transactions {
   }
 
   #leave(): void {
+    assert(this.#unfinished > 0, 'a transaction leaves once');
     this.#permits.release();
     if (--this.#unfinished === 0) this.#releaseProcess();
   }

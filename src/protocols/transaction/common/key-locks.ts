@@ -52,6 +52,8 @@ const noNames: ReadonlySet<string> = new Set();
  * Invariants:
  * - A held lock is in `#locks` at its `index`.
  * - `#writers`, `#readers` and `#ranges` contain only keys of held locks.
+ * - A written key is in no other lock. Parts that an earlier release has logged may share an order
+ *   key, so only `checkInvariants` demands this.
  */
 export class KeyLocks {
   /** Called whenever a lock or claim is released. */
@@ -78,6 +80,33 @@ export class KeyLocks {
   /** While true, readers of the committed state can skip the lock check. */
   get isEmpty(): boolean {
     return this.#locks.length === 0 && this.#ending.size === 0;
+  }
+
+  get count(): number {
+    return this.#locks.length;
+  }
+
+  checkInvariants(): void {
+    this.#claims.checkInvariants();
+    let shared = 0;
+    for (const [index, lock] of this.#locks.entries()) {
+      assert(lock.index === index, 'a held lock is listed at its index');
+      assert(this.#ranges.has(lock) === lock.spans.length > 0, 'locks with ranges are indexed');
+      for (const name of lock.writes)
+        assert(this.#writers.get(name) === lock, 'a key has one writer');
+      shared += lock.readNames.size;
+    }
+    for (const count of this.#readers.values()) shared -= count;
+    assert(shared === 0, 'shared locks are counted');
+    for (const lock of this.#ranges) assert(lock.index >= 0, 'a released lock has no range');
+    for (const [name, writer] of this.#writers) {
+      assert(writer.index >= 0, 'a released lock has no key');
+      if (this.#ranges.size === 0 && !this.#readers.has(name)) continue;
+      const isRead = this.#locks.some((lock) => lock !== writer && hasRead(lock, name));
+      // No value lies at an order key, so a range may cover it.
+      const isAllowed = !isRead || writer.writes.some((written) => orderKeyOf(written) === name);
+      assert(isAllowed, 'a written key has no shared lock of another transaction');
+    }
   }
 
   /** Locks keys for a transaction, or returns null when one of them is locked by another. */
@@ -147,7 +176,8 @@ export class KeyLocks {
   }
 
   /** Call when the write at `endsAt` is committed: readers of its keys no longer wait. */
-  ended({ writes }: Lock, endsAt: number): void {
+  ended({ writes, index }: Lock, endsAt: number): void {
+    assert(index < 0, 'a lock is released before its final write is committed');
     for (const name of writes) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
   }
 
@@ -219,9 +249,8 @@ export class KeyLocks {
     }
     const disjoint = joined(spans);
     for (const lock of this.#locks) {
-      const hasRead = (name: string) => lock.readNames.has(name) || isInSpans(name, lock.spans);
       const isBlocking =
-        writes.some((name) => this.#writers.get(name) === lock || hasRead(name)) ||
+        writes.some((name) => this.#writers.get(name) === lock || hasRead(lock, name)) ||
         Array.from(keys).some((name) => this.#writers.get(name) === lock) ||
         lock.writes.some((name) => isInSpans(name, disjoint));
       if (isBlocking) locks.add(lock);
@@ -262,6 +291,10 @@ export class KeyLocks {
     await Promise.all(all);
     this.blocked(-1);
   }
+}
+
+function hasRead({ readNames, spans }: Lock, name: string): boolean {
+  return readNames.has(name) || isInSpans(name, spans);
 }
 
 /** The conflict of a transaction that cannot get its locks, or has lost them. */
@@ -324,6 +357,24 @@ class KeyClaims {
 
   clear(): void {
     for (const claim of this.#all) this.remove(claim);
+  }
+
+  checkInvariants(): void {
+    for (const claim of this.#all) {
+      assert(this.#ranges.has(claim) === claim.spans.length > 0, 'claims of ranges are indexed');
+      for (const name of claim.names) {
+        assert(this.#byName.get(name)?.has(claim) === true, 'claimed keys are indexed');
+      }
+    }
+    for (const claim of this.#ranges) assert(this.#all.has(claim), 'a removed claim has no range');
+    for (const claims of this.#byName.values()) {
+      let ticket = 0;
+      for (const claim of claims) {
+        assert(this.#all.has(claim), 'a removed claim has no key');
+        assert(claim.ticket > ticket, 'the claims of a key are in ticket order');
+        ticket = claim.ticket;
+      }
+    }
   }
 
   /** Whether a claim with an earlier ticket has the key. */

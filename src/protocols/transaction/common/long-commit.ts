@@ -5,6 +5,7 @@
  * and its links for seconds. So the coordinator runs each step in waves, and other calls pass
  * between two waves. The shards wait longer before they take such a commit for abandoned.
  */
+import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type Timers, within } from '../../../runtime/io/index.js';
 import { type CommandOperation, commandBytesOf } from './command-operations.js';
@@ -87,6 +88,7 @@ export class CommitWaves {
     const result = this.#begun.then(step);
     this.#steps.push(result);
     this.#weight += weight;
+    assert(this.#weight <= this.#weightMax || this.#steps.length === 1, 'a wave is bounded');
     return result;
   }
 }

@@ -45,6 +45,7 @@ const entryBytes = 96;
  * Invariants:
  * - Writes, expired ranges and readers are each in ascending order of version.
  * - `#bytes` counts exactly the writes from index `#first` on.
+ * - `#newest` covers every write after `floor`, and nothing is recorded without a reader.
  */
 export class RecentWrites {
   readonly #bytesMax: number;
@@ -75,6 +76,34 @@ export class RecentWrites {
 
   get size(): number {
     return this.#keys.length - this.#first;
+  }
+
+  checkInvariants(): void {
+    assert(this.isRecording || this.size === 0, 'writes are recorded only for open transactions');
+    let before = -1;
+    for (const { version, open } of this.#readers) {
+      assert(open > 0 && version > before, 'open readers are in the order of versions');
+      before = version;
+    }
+    const { floor } = this;
+    let bytes = 0;
+    before = -1;
+    for (let at = this.#first; at < this.#keys.length; at++) {
+      const name = this.#keys[at] as string;
+      const version = this.#versions[at] as number;
+      assert(version >= before, 'writes are recorded in the order of versions');
+      const isCovered = version <= floor || (this.#newest.get(name) ?? 0) >= version;
+      assert(isCovered, 'a recorded write is found by its key');
+      bytes += name.length + entryBytes;
+      before = version;
+    }
+    assert(bytes === this.#bytes, 'the memory of the recorded writes is counted');
+    assert(this.#newest.size <= this.size, 'a dropped write leaves no key');
+    before = -1;
+    for (const { version } of this.#expired) {
+      assert(version >= before, 'expired ranges are in the order of versions');
+      before = version;
+    }
   }
 
   /** Registers a transaction that reads at `version`. Versions must not decrease between calls. */

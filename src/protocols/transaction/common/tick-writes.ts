@@ -54,6 +54,10 @@ export class TickWrites {
     });
   }
 
+  checkInvariants(): void {
+    assert(this.#open.length === 0, 'no write outlasts its tick without a flush');
+  }
+
   /** Proposes the writes of this tick. */
   flush(): void {
     const open = this.#open;
@@ -107,6 +111,7 @@ export class TickWrites {
       proposed.push(one);
       hasEnded ||= one.write.proposed !== undefined;
     }
+    assert(proposed.length > 0 || waiting.length === 0, 'a write waits only behind a proposal');
     if (proposed.length === 0) return;
     const canWait = proposed.every(({ write }) => write.canWait === true);
     const options: WriteCheck = { check: () => undefined, isAhead: true, canWait };

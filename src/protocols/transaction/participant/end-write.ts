@@ -172,6 +172,9 @@ export class EndWriter {
 
   /** Gives the part the state that its end write logs. */
   #advance({ part, nextState, isCommitted }: EndWrite): void {
+    assert(part.operations !== noOperations, 'one end write of a part passes its check');
+    assert(part.lock.index >= 0, 'a part ends under its lock');
+    assert(isCommitted || part.isCommitted === null, 'a committed part is never aborted');
     if (part.state.kind === 'staged') this.#measureStaged(part, isCommitted);
     if (nextState === null) this.#deps.drop(part);
     else part.state = nextState;

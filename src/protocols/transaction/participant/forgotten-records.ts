@@ -39,6 +39,7 @@ export class ForgottenRecords {
   }
 
   add(transaction: string): void {
+    assert(!this.#undeleted.has(transaction), 'a record is queued for deletion once');
     this.#undeleted.add(transaction);
     this.#names.push(transaction);
     if (this.#gathering === null) this.#gather(1);

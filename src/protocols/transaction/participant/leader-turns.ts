@@ -78,6 +78,11 @@ export class LeaderTurns {
     end?.();
   }
 
+  checkInvariants(): void {
+    assert(this.#held.size <= this.#ends.size, 'only a granted turn delays expiries');
+    assert(this.#held.size === 0 || this.#locks.areHeld, 'a turn without a claim delays no expiry');
+  }
+
   /** Every read of the shard calls this for each value that it finds expired. */
   foundExpired(key: Uint8Array, expiresMs: number): void {
     for (const held of this.#held) {

@@ -69,6 +69,18 @@ export class OrphanQueue {
     this.#subqueues = new Map();
   }
 
+  checkInvariants(): void {
+    if (this.#subqueues.size === 0) return;
+    const queued = new Set<Part>();
+    for (const { batches, isRunning } of this.#subqueues.values()) {
+      assert(isRunning || batches.length > 0, 'only orphans that wait or run are grouped');
+      for (const part of batches.flat()) {
+        assert(part.isQueued && !queued.has(part), 'an orphan is queued once, and marked');
+        queued.add(part);
+      }
+    }
+  }
+
   async #run(key: string, subqueue: OrphanSubqueue): Promise<void> {
     const { batches } = subqueue;
     const subqueues = this.#subqueues;

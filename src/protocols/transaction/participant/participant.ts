@@ -95,7 +95,8 @@ const done = Promise.resolve();
  * - Only a `locked` part, which has no record, is aborted without a log write.
  * - A decided part is never aborted, and its record is deleted only after its writes are applied.
  * - A name is in use until its record is deleted.
- * - The sweep runs only while this replica leads.
+ * - A part has its lock until its writes are proposed, and every lock belongs to a part.
+ * - The sweep runs only while this replica leads, and whenever a leader has parts.
  */
 export class Participant implements TransactionPeer, PartsOfShard {
   readonly grace = new CommitGrace();
@@ -176,9 +177,31 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return this.#voting.isSettled;
   }
 
+  /** For the simulator, between two ticks. */
+  checkInvariants(): void {
+    const { locks } = this.#deps;
+    locks.checkInvariants();
+    this.#writes.checkInvariants();
+    this.#voting.checkInvariants();
+    this.#orphans.queue.checkInvariants();
+    let locking = this.#voting.prepared;
+    for (const [transaction, { state, operations, lock, isDropped, isCommitted }] of this.#parts) {
+      assert(!isDropped, 'a dropped part is not listed');
+      assert(!this.#voting.has(transaction), 'a part has one protocol');
+      assert(!this.#forgotten.has(transaction), 'no deletion awaits the record of a part');
+      assert(isCommitted === (isDecided(state) || null), 'a listed part is undecided or committed');
+      assert(lock.index >= 0 || operations.length === 0, 'unapplied writes are locked');
+      if (lock.index >= 0) locking++;
+    }
+    assert(locking === locks.count, 'every lock belongs to a part');
+    if (this.#reach === null) assert(this.#sweeps === null, 'a follower has no sweep');
+    else assert(this.#sweeps !== null || this.open === 0, 'a leader with parts sweeps');
+  }
+
   /** Restores a record of an earlier leader, before this replica serves. */
   restore(key: Uint8Array, value: Buffer): void {
     probe('transaction part restored');
+    assert(this.#reach === null, 'parts are restored before the leader serves');
     const transaction = transactionOf(key);
     const record = decodeRecordHead(value);
     if (record.kind === 'enlisted') {
@@ -280,6 +303,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     part.state = { kind: 'deciding', written };
     try {
       await written;
+      assert(part.state.kind === 'deciding', 'no call changes a part during its decision');
       part.state = { kind: 'committed', others };
       part.isCommitted = true;
       const { nowMs, meter } = this.#deps;
@@ -338,6 +362,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const check = (): void => {
       options.check();
       endsAt = nextIndex();
+      assert(part.lock.index >= 0, 'home writes under its lock');
       part.operations = [];
     };
     const proposed = () => locks.release(part.lock, endsAt);
@@ -514,6 +539,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   #dropPart(part: Part): void {
+    assert(!part.isDropped, 'a part is dropped once');
     part.isDropped = true;
     this.#parts.delete(part.transaction);
     this.#deps.meter.active(-1);

@@ -130,6 +130,29 @@ export class VotingParts {
     return this.#parts.size;
   }
 
+  /** Parts that have their lock. It visits every part. */
+  get prepared(): number {
+    let count = 0;
+    for (const { state } of this.#parts.values()) if (state.kind === 'prepared') count++;
+    return count;
+  }
+
+  checkInvariants(): void {
+    assert(this.#verdicts.size <= limits.recentVerdictsMax, 'the stored outcomes are bounded');
+    assert(this.#verdicts.size === 0 || this.#deps.reach() !== null, 'a follower has no outcomes');
+    for (const { state, lock, operations } of this.#parts.values()) {
+      const isLocked = lock !== null && lock.index >= 0;
+      if (state.kind === 'prepared') {
+        const { elected, attempt } = state.vote;
+        assert(isLocked, 'a prepared part has its lock');
+        assert((attempt?.number ?? 0) <= elected, 'no attempt is above the elected number');
+      } else {
+        assert(state.kind === 'written', 'a voting part is prepared or written');
+        assert(!isLocked && operations.length === 0, 'a written part has no lock and no writes');
+      }
+    }
+  }
+
   has(transaction: string): boolean {
     return this.#parts.has(transaction);
   }
@@ -273,6 +296,7 @@ export class VotingParts {
     return this.#write([{ type: 'put', key: recordKey(transaction), value }], () => {
       if (this.#deps.locked.get(transaction) !== part) return false;
       const lock = this.#deps.locked.handOver(transaction);
+      assert(lock.index >= 0, 'a part is enlisted under its lock');
       this.#add(transaction, position, justPrepared, part.operations, lock);
       return true;
     });
@@ -284,6 +308,8 @@ export class VotingParts {
     if (state.kind !== 'prepared') return this.#end(transaction, part, state);
     assert(before.kind === 'prepared', 'only a prepared part votes');
     assert(state.vote.elected >= before.vote.elected, 'the number of a vote never falls');
+    const attempted = before.vote.attempt?.number ?? 0;
+    assert((state.vote.attempt?.number ?? 0) >= attempted, 'no attempt replaces a later attempt');
     const value = encodeRecord({ kind: 'vote', vote: state.vote });
     return this.#write([{ type: 'put', key: voteKey(transaction), value }], () => {
       if (part.state !== before || this.#parts.get(transaction) !== part) return false;
@@ -308,9 +334,11 @@ export class VotingParts {
       ? { type: 'put', key, value: encodeRecord({ kind: 'finished', position }) }
       : { type: 'del', key };
     const vote = { type: 'del', key: voteKey(transaction) } as const;
+    const lock = must(part.lock, 'a part that ends has locks');
     let endsAt = 0;
     const propose = (): boolean => {
       if (part.state !== before || this.#parts.get(transaction) !== part) return false;
+      assert(lock.index >= 0, 'a voting part ends under its lock');
       part.state = state;
       part.operations = [];
       if (!isWritten) this.#drop(transaction);
@@ -322,7 +350,6 @@ export class VotingParts {
       endsAt = nextIndex();
       return true;
     };
-    const lock = must(part.lock, 'a part that ends has locks');
     const proposed = () => locks.release(lock, isWritten ? endsAt : null);
     const delayed = (): void => {
       part.isOrphan = true;
@@ -419,7 +446,8 @@ export class VotingParts {
     this.#deps.meter.voting.takenOver(vote.attempt === null ? 'prepare' : 'pre-commit');
     part.sweepsLeft = sweepsRestored + position.rank;
     const voters = this.#votersOf(transaction, part);
-    const number = Math.max(vote.elected, part.elected) + 1;
+    // A peer may have sent the highest number that a record can store.
+    const number = Math.min(Math.max(vote.elected, part.elected) + 1, Number.MAX_SAFE_INTEGER);
     const held = breakAt('commit: recovery');
     if (held !== null) await held;
     const ending = await elect(voters, number);
