@@ -22,6 +22,12 @@ export class BlobPins {
     return [...this.#counts.keys()];
   }
 
+  checkInvariants(): void {
+    for (const blob of this.#unreferenced.keys()) {
+      assert(this.#counts.has(blob), 'only a pin delays the deletion of a blob');
+    }
+  }
+
   /** Pins are counted. */
   pin(blob: number): void {
     this.#counts.set(blob, (this.#counts.get(blob) ?? 0) + 1);

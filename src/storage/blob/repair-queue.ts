@@ -9,7 +9,9 @@
  * Ready and parked blobs have a heap each. A blob that moves is pushed again with a new version,
  * and items with an old version are skipped.
  */
+
 import TinyQueue from 'tinyqueue';
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
 interface QueuedBlob {
@@ -88,6 +90,7 @@ export class RepairQueue {
       const item = this.#peekReady();
       if (item === undefined) break;
       this.#ready.pop();
+      assert(!item.entry.isTaken, 'a blob has one repair at a time');
       item.entry.isTaken = true;
       taken.push(item.entry.blob);
     }
@@ -132,6 +135,17 @@ export class RepairQueue {
   hasReady(nowMs: number): boolean {
     this.#promoteDue(nowMs);
     return this.#peekReady() !== undefined;
+  }
+
+  checkInvariants(): void {
+    const items = [...this.#ready.data, ...this.#parked.data];
+    const current = items.filter(({ entry, version }) => version === entry.version);
+    for (const { entry } of current) {
+      const isWaiting = this.#entries.get(entry.blob) === entry && !entry.isTaken;
+      assert(isWaiting, 'only a waiting blob is ready or parked');
+    }
+    const waiting = [...this.#entries.values()].filter(({ isTaken }) => !isTaken);
+    assert(current.length === waiting.length, 'each waiting blob is ready or parked, once');
   }
 
   #peekReady(): Item | undefined {

@@ -14,7 +14,7 @@ import type {
   BackgroundScheduler,
   WorkMeter,
 } from '../../runtime/background/index.js';
-import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
@@ -115,6 +115,13 @@ export class ShardRepair {
     this.#deps = deps;
     this.#events = new RepairEvents(deps.events, deps.shardId);
     this.#lookup = new CatalogLookup(deps.catalog);
+  }
+
+  checkInvariants(): void {
+    if (this.#queue.size > 0) this.#queue.checkInvariants();
+    for (const blob of this.#reportedAgain) {
+      assert(this.#running.has(blob), 'a value is reported again only during its repair');
+    }
   }
 
   /** Surveys now, and then periodically. */
@@ -421,6 +428,7 @@ export class ShardRepair {
     if (!this.#isRunning || this.#deps.isReadOnly === true) return;
     const most = this.#deps.places.valuesAtOnce;
     for (const blob of this.#queue.take(this.#now, most - this.#running.size)) {
+      assert(!this.#running.has(blob), 'a value has one repair at a time');
       const ended = this.#attempt(blob).finally(() => {
         this.#work();
         if (this.#running.size === 0) this.#repairPass = null;

@@ -91,6 +91,7 @@ export class SlabAllocator {
       extent.offset += bytes;
       extent.bytes -= bytes;
     }
+    assert(offset + bytes <= this.byteLength && !this.#taken.has(offset), 'slots are disjoint');
     this.#taken.set(offset, bytes);
     return offset;
   }

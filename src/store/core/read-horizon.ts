@@ -15,7 +15,7 @@
  * waits for at most one round of the log, and only if it reads a write of that round.
  */
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
-import { harmless, isThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError } from '../../runtime/base/index.js';
 import type { HasExpired, PendingIndex, VersionedReader } from '../../storage/state/index.js';
 import type { Committer } from './committer.js';
 
@@ -106,6 +106,13 @@ export class ReadHorizon {
     } catch (error) {
       if (isThemisError(error, 'THEMIS_NOT_LEADER')) throw error;
       return Math.min(version, log.committedIndex);
+    }
+  }
+
+  checkInvariants(): void {
+    assert(this.#raised <= this.#newest, 'reads notice a raised horizon');
+    for (const [version, dueMs] of this.#dueMs) {
+      assert(version <= this.#newest && dueMs >= this.#firstDueMs, 'reads notice a due version');
     }
   }
 

@@ -242,6 +242,20 @@ export class ParkedWrites {
     return removed.map(({ write }) => write);
   }
 
+  checkInvariants(): void {
+    let [ordered, inSessions] = [0, 0];
+    for (const { write } of this.#writes) {
+      if (write.isOrdered) ordered++;
+      if (write.session !== undefined) inSessions++;
+    }
+    for (const { count } of this.#sessions.values()) {
+      assert(count > 0, 'only a session with a parked write has a timer');
+      inSessions -= count;
+    }
+    assert(ordered === this.#ordered && inSessions === 0, 'parked writes are counted');
+    assert(this.size === 0 || this.#locks.areHeld, 'a parked write has a claim');
+  }
+
   #remove(parked: ParkedWrite): void {
     this.#writes.delete(parked);
     if (parked.write.isOrdered) this.#ordered--;

@@ -18,6 +18,7 @@ import {
 } from '../../../protocols/transaction/index.js';
 import type { RateLimit } from '../../../runtime/background/index.js';
 import type { ThemisError } from '../../../runtime/base/index.js';
+import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import {
@@ -107,7 +108,7 @@ export interface ShardReplicaDeps
 
 /**
  * Invariants: it serves only under the ballot at which it has restored its transactions and its
- * slots; its cache, expiry sweeper and repair run only while it serves.
+ * slots; its cache, expiry sweeper and repair run only while it leads, also during a handover.
  */
 export class ShardReplica implements StoreReplica {
   readonly log: ShardLog;
@@ -400,6 +401,17 @@ export class ShardReplica implements StoreReplica {
     const { slots, group } = this.#deps;
     this.#wasInSlotMap ||= slots()?.shards.some((shard) => groupOf(shard) === group) === true;
     return this.#wasInSlotMap;
+  }
+
+  checkInvariants(): void {
+    this.store.checkInvariants();
+    this.#deps.values.pins.checkInvariants();
+    const { repair } = this.#values.upkeep;
+    repair?.checkInvariants();
+    const isIdle = this.#cache.values.isPaused && repair === null;
+    const { node, group } = this.#deps;
+    const isLeader = node.runningReplica(group)?.role.kind === 'leader';
+    assert(isIdle || isLeader, 'only a leader caches and repairs values');
   }
 
   roleChanged(role: GroupRole): void {

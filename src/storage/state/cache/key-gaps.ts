@@ -5,7 +5,7 @@
  * Invariant: a gap has no value at its version, or at any later one. So each put narrows the gaps
  * when it is proposed.
  */
-import { compareKeys, keyAfter } from '../../../runtime/base/index.js';
+import { assert, compareKeys, keyAfter } from '../../../runtime/base/index.js';
 import { leavesNoValue, operationKey, operationKind } from '../records/command.js';
 import { toStoredKey } from '../records/state-key.js';
 
@@ -66,6 +66,27 @@ export class KeyGaps {
       : { ...gap, to: Uint8Array.from(key) };
     if (isBelow(left.from, left.to)) this.#gaps[at] = left;
     else this.#gaps.splice(at, 1);
+  }
+
+  checkInvariants(): void {
+    assert(this.#gaps.length <= gapsMax, 'the gaps are bounded');
+    for (const gap of this.#gaps) {
+      assert(isBelow(gap.from, gap.to), 'a gap is not empty');
+      for (const other of this.#gaps) {
+        const isApart = !isBelow(other.from, gap.to) || !isBelow(gap.from, other.to);
+        assert(other === gap || isApart, 'gaps are disjoint');
+      }
+    }
+  }
+
+  /** Part of `PendingIndex.checkInvariants`, for the operation at this offset. */
+  checkExcludes(operations: Uint8Array, offset: number, version: number): void {
+    if (this.#gaps.length === 0 || leavesNoValue(operationKind(operations, offset))) return;
+    const key = toStoredKey(operationKey(operations, offset));
+    for (const gap of this.#gaps) {
+      const isOutside = isBelow(key, gap.from) || !isBelow(key, gap.to);
+      assert(isOutside || version <= gap.version, 'a gap has no later put');
+    }
   }
 
   clear(): void {

@@ -2,7 +2,7 @@
  * The caches of one state, in one budget. With the addon, most of it holds the blocks of tables.
  * Hot keys may be scattered over far more blocks than fit, so a part holds single values.
  */
-import { KiB, MiB } from '../../../runtime/base/index.js';
+import { assert, KiB, MiB } from '../../../runtime/base/index.js';
 import type { LoopReader } from '../kv/loop-reader.js';
 import { KeyGaps } from './key-gaps.js';
 import { type CacheMeter, RecordCache } from './record-cache.js';
@@ -69,6 +69,12 @@ export class ReadCache {
   pause(): void {
     this.values.pause();
     this.gaps.clear();
+  }
+
+  checkInvariants(): void {
+    this.gaps.checkInvariants();
+    assert(this.values.bytes <= this.#valueBytesMax, 'cached values stay within their budget');
+    assert(!this.values.isPaused || this.values.bytes === 0, 'a paused cache is empty');
   }
 
   resume(): void {

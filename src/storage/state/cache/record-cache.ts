@@ -23,7 +23,7 @@
  * A record is here only while it is the newest that left the pending index. `replaced` keeps that
  * true for writes that leave it, and the mark of `begin` for reads that are in flight meanwhile.
  */
-import { copiedPart, copyBytes, MiB } from '../../../runtime/base/index.js';
+import { assert, copiedPart, copyBytes, MiB } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Counter } from '../../../runtime/telemetry/index.js';
 import {
@@ -296,6 +296,7 @@ export class RecordCache {
     const at = this.#next;
     this.#next = at + bytes === this.#memory.length ? 0 : at + bytes;
     this.#used += bytes;
+    assert(this.#used <= this.#memory.length, 'a cached record overwrites no other record');
     return at;
   }
 
@@ -314,6 +315,7 @@ export class RecordCache {
     const bytes = isEnd ? length - at : this.#bytesAt(at);
     this.#oldest = at + bytes === length ? 0 : at + bytes;
     this.#used -= bytes;
+    assert(this.#used >= 0, 'only a cached record is evicted');
     if (isEnd) return false;
     const hash = this.#words[at >> 2] as number;
     const bucket = hash & (this.#heads.length - 1);
@@ -340,6 +342,7 @@ export class RecordCache {
 
   /** Doubles the memory before it first wraps, and rebuilds the links. */
   #grow(): void {
+    assert(this.#oldest === 0, 'the cache grows only before its first eviction');
     const [memory, used] = [this.#memory, this.#used];
     const least = Math.min(this.#bytesMax, limits.recordCacheBytesMin);
     const doubled = Math.max(least, 2 * memory.length);

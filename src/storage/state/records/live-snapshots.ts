@@ -14,7 +14,7 @@
  * not below any that was published as committed before. So a thread that reads "committed up to V"
  * and then this table finds every snapshot below V that will ever need a value that V replaces.
  */
-import { lowerBound, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, lowerBound, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
 const countWord = 0;
@@ -83,6 +83,7 @@ export class LiveSnapshots {
   }
 
   release(version: number): void {
+    assert(this.#open > 0, 'a snapshot is released once');
     this.#open--;
     this.unshare(version);
   }
@@ -102,6 +103,20 @@ export class LiveSnapshots {
     if (Atomics.sub(this.#words, countWord, 1) !== 1) return;
     this.#free.length = 0;
     Atomics.store(this.#words, usedWord, 0);
+  }
+
+  /** Only in the acquiring thread. */
+  checkInvariants(): void {
+    assert(this.count === this.#held.size, 'the state thread sees the number of pinned versions');
+    const used = Atomics.load(this.#words, usedWord);
+    assert(used === this.#held.size + this.#free.length, 'each used slot is pinned or free');
+    let pins = 0;
+    for (const [version, { slot, holders }] of this.#held) {
+      const shown = Number(Atomics.load(this.#longs, firstSlotLong + slot)) - 1;
+      assert(slot < used && shown === version, 'the state thread sees every pinned version');
+      pins += holders;
+    }
+    assert(pins >= this.#open, 'every open snapshot has a pin');
   }
 
   /** True when the version was acquired here and not released. */
