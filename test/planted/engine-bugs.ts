@@ -34,6 +34,12 @@ export const engineBugs: readonly SimulatedBug[] = [
     ],
   },
   bug(
+    'a new pending operation unlinks the older operations of its bucket',
+    'src/storage/state/apply/pending-index.js',
+    'this.#older[slot] = this.#heads[bucket];',
+    'this.#older[slot] = none;',
+  ),
+  bug(
     'yesterday’s files are taken for those of today',
     'src/cluster/member/directory/handshake.js',
     `if (start !== undefined && isOlderStart(self, start))`,

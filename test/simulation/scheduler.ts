@@ -27,6 +27,9 @@ export class Scheduler {
   #standing = 0;
   #endOfTurn: (() => void)[] = [];
 
+  /** Called after each happening and its microtasks, to check invariants. */
+  afterStep: () => void = () => undefined;
+
   get nowMs(): number {
     return this.#nowMs;
   }
@@ -61,6 +64,7 @@ export class Scheduler {
       this.#count++;
       next.run();
       this.#endTurn();
+      this.afterStep();
       if (until()) return;
     }
     this.#nowMs = Math.max(this.#nowMs, untilMs);

@@ -45,6 +45,12 @@ export class EngineProcess {
     return this.#isAlive ? this.#store : null;
   }
 
+  checkInvariants(): void {
+    for (const node of this.store?.cluster.nodes ?? []) {
+      if (node?.isRunning === true) for (const host of node.hosts) host.replica?.checkInvariants();
+    }
+  }
+
   async open(): Promise<ClusterStore> {
     const { clock, network, swarm } = this.#around;
     const { replicas, shards, segmentBytes, ringBytes, snapshotLogBytes } = swarm;

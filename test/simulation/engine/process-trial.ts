@@ -61,6 +61,7 @@ export class ProcessTrial {
     this.#swarm = swarm;
     const lost = (): void => this.#user.lost();
     this.#host = new EngineHost({ seed, random, swarm, scheduler, trace, kernel, lost, fail });
+    scheduler.afterStep = () => this.#host.process?.checkInvariants();
     new EngineFaults(this.#host, swarm, scheduler, plan);
     this.#user = userOf({ random, scheduler, swarm, host: this.#host, fail });
   }

@@ -97,6 +97,9 @@ export class NodesSimulation {
       return new SimMachine(at, { ...shared, ended, fail, hasLoopReader: seed % 3 !== 0 });
     }) as [SimMachine, ...SimMachine[]];
     this.#machines = machines;
+    scheduler.afterStep = () => {
+      for (const machine of machines) machine.checkInvariants();
+    };
     this.#twin = new NodeTwin({ place, machines, land: this.#land, scheduler, note, fail });
     for (const machine of this.#machines.slice(0, swarm.nodes)) machine.start();
     const users: NodesUser[] = [];

@@ -182,6 +182,11 @@ export class SimMachine {
     return this.node instanceof NodeProcess ? this.node.engine?.largeValues.fragments : undefined;
   }
 
+  checkInvariants(): void {
+    const node = this.node instanceof NodeProcess ? this.node.startedEngine?.node : null;
+    if (node?.isRunning === true) for (const host of node.hosts) host.replica?.checkInvariants();
+  }
+
   replicaOf(group: number) {
     return this.#engine?.node.replicaNode?.replica(group);
   }
