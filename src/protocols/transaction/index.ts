@@ -90,7 +90,6 @@ export {
 export { votingAnswer, votingMessage } from './common/voting-wire.js';
 export type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
 export { commitInOneRound } from './coordinator/percolator.js';
-export { localAttempts } from './local-attempts.js';
 export { likelyShare, MergedCursor } from './merged-cursor.js';
 export { committedWrites } from './participant/committed-writes.js';
 export { LeaderTurns } from './participant/leader-turns.js';
@@ -117,6 +116,7 @@ export {
 } from './remote-transactions.js';
 export { lockedKeysOf, unchangedCheck, whileUnchanged } from './remote-validation.js';
 export { ResultGroups } from './result-groups.js';
+export { localAttempts } from './transaction-attempt.js';
 export { TransactionPermits } from './transaction-permits.js';
 export { TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';

@@ -21,11 +21,13 @@ import { queueMicrotask } from '../../runtime/io/index.js';
 import {
   type EntryVisitor,
   far,
+  type QueryAnswer,
   type StateQuery,
   type StoreCursor,
 } from '../../storage/state/index.js';
 import { type AttemptDeps, AttemptShell, noDeadlines } from './attempt-shell.js';
 import {
+  type Attempts,
   type LeanRead,
   noSingleVersion,
   type RunningAttempt,
@@ -34,13 +36,12 @@ import {
   writtenKeys,
 } from './attempts.js';
 import { allEnded, isRefused } from './common/cross-shard-commit.js';
-import { keyOf, nameOf } from './common/key-span.js';
+import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import { weightOf } from './common/long-commit.js';
 import type { Reads } from './common/recent-writes.js';
 import type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
-import { QueryReads } from './query-reads.js';
 import { ShardReads } from './shard-reads.js';
 import type { TransactionShard, TransactionShards } from './transaction-shard.js';
 import type { TransactionOperation } from './write-set.js';
@@ -442,4 +443,57 @@ function outlastAll(parts: readonly LocalPart[], held: ReadonlyMap<number, HeldE
     return expiries === undefined ? [] : [shard.outlast(expiries)];
   });
   return allEnded(asked);
+}
+
+/** Attempts at leaders in this process. */
+export function localAttempts(shards: TransactionShards): Attempts {
+  return {
+    begin: (deps) => new TransactionAttempt(shards, deps),
+    mayLockShards: true,
+    takeTurn: async (shard, keys) => {
+      try {
+        const { turns } = await shards.open(shard);
+        const ticket = await turns.take(keys);
+        return { ticket, leave: () => turns.leave(ticket) };
+      } catch (error) {
+        if (isThemisError(error, 'THEMIS_NOT_LEADER')) return null;
+        throw error;
+      }
+    },
+  };
+}
+
+/** Records the keys and the span that a query reads, while it passes the entries on. */
+class QueryReads implements EntryVisitor, Reads {
+  /** The key of the condition, and those of the joined records. */
+  readonly keys: string[];
+  /** Up to the entry at the limit, or else the whole range. */
+  readonly spans: readonly [KeySpan];
+  readonly whole: KeySpan;
+  readonly #query: StateQuery;
+  readonly #visitor: EntryVisitor;
+  #entries = 0;
+
+  constructor(query: StateQuery, visitor: EntryVisitor) {
+    this.keys = query.condition === undefined ? [] : [nameOf(query.condition.key)];
+    this.whole = spanOf(query);
+    this.spans = [{ ...this.whole }];
+    this.#query = query;
+    this.#visitor = visitor;
+  }
+
+  get isAtLimit(): boolean {
+    return this.#entries === this.#query.limit;
+  }
+
+  visit(answer: QueryAnswer, entry: number): boolean {
+    if (this.#query.join !== undefined) this.keys.push(nameIn(answer, entry + 1));
+    this.#entries++;
+    if (this.isAtLimit) this.spans[0][this.#query.reverse ? 'low' : 'high'] = nameIn(answer, entry);
+    return this.#visitor.visit(answer, entry);
+  }
+}
+
+function nameIn(answer: QueryAnswer, entry: number): string {
+  return answer.bytes.toString('latin1', answer.keyAt(entry), answer.keyEnd(entry));
 }

@@ -15,23 +15,21 @@ interface OrphanSubqueue {
   isRunning: boolean;
 }
 
-export interface OrphanQueueDeps {
-  /** Runs the next recovery step for parts that are all in the same state as `first`. */
-  readonly end: (parts: readonly Part[], first: Part) => Promise<void>;
-}
+/** Runs the next recovery step for parts that are all in the same state as `first`. */
+type AdvanceParts = (parts: readonly Part[], first: Part) => Promise<void>;
 
 /** Maximum transactions in a batch. */
 const batchSizeMax = 1_024;
 
 export class OrphanQueue {
-  readonly #deps: OrphanQueueDeps;
+  readonly #advance: AdvanceParts;
   /**
    * By `subqueueKeyOf`. `clear` replaces the map, so a running batch detects a loss of leadership.
    */
   #subqueues = new Map<string, OrphanSubqueue>();
 
-  constructor(deps: OrphanQueueDeps) {
-    this.#deps = deps;
+  constructor(advance: AdvanceParts) {
+    this.#advance = advance;
   }
 
   /** Whether a full batch waits behind a running batch. */
@@ -113,7 +111,7 @@ export class OrphanQueue {
     const [first] = same;
     if (first === undefined) return true;
     try {
-      await this.#deps.end(same, first);
+      await this.#advance(same, first);
       return true;
     } catch (error) {
       if (!isThemisError(error)) throw error;

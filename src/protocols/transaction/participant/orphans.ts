@@ -27,7 +27,7 @@ export class Orphans {
 
   constructor(deps: OrphansDeps) {
     this.#deps = deps;
-    this.queue = new OrphanQueue({ end: (parts, first) => this.#advanceAll(parts, first) });
+    this.queue = new OrphanQueue((parts, first) => this.#advanceAll(parts, first));
   }
 
   /** Runs recovery steps for one transaction until its part is gone or stops changing. */
