@@ -28,7 +28,9 @@ const runsRocksDb = major >= 24 || (major === 22 && minor >= 18);
 /** The npm packages of those peers that this Node.js can run. */
 export function packagesOf(names: readonly string[]): string[] {
   const rocksDb = runsRocksDb ? ['@harperfast/rocksdb-js'] : [];
-  return names.flatMap((name) => (name === 'rocksdb-js' ? rocksDb : name));
+  const sqlite = major < 22 ? 'better-sqlite3@12' : 'better-sqlite3';
+  const packages: Record<string, string[]> = { 'rocksdb-js': rocksDb, 'better-sqlite3': [sqlite] };
+  return names.flatMap((name) => packages[name] ?? name);
 }
 
 /** Peers with other than their default settings; they run when they are named. */
