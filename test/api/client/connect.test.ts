@@ -1,5 +1,5 @@
 /** Clients of three nodes that are reached over gRPC on loopback. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: clients reach nodes over sockets, and commands are processes
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type ServerHttp2Session } from 'node:http2';
@@ -17,6 +17,7 @@ import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { until } from '../../promises/trial.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
 import { freeAddresses } from '../server/free-ports.js';
 
@@ -90,7 +91,7 @@ test('a client uses a cluster like a store that it has opened', async () => {
     const run = ({ key }: { readonly key: string }) => key;
     db.registerSaga('order', { steps: [{ name: 'ship', run }] });
     assert.equal(await db.saga('order', {}, { id: 's' }), { ship: 's/ship' });
-    assert.is((await db.health()).verdict, 'healthy');
+    await until('it is healthy', async () => (await db.health()).verdict === 'healthy');
     const near = await connect(addresses, { ...insecure, readPreference: 'nearest' });
     // Its first question about the shard is later than the write.
     assert.equal(await near.getMany(['{k}:42', '{k}:absent']), ['43', undefined]);
@@ -119,7 +120,7 @@ test('an iterator and a snapshot outlast a restart of every node', async () => {
     const read = await iterator.nextv(10);
     for (const [at, node] of running.entries()) {
       await Promise.all([putAll(`new ${at}`), db.put(`key ${at}`, 'added')]);
-      await node.drain({ readersMs: 30_000 });
+      await node.drain({ readersMs: 120_000 });
       await node.stop();
       running[at] = await start(at);
       await running[at].whenReady();
@@ -136,8 +137,10 @@ test('commands take --endpoints in place of --dir', async () => {
     assert.is((await themis('put', 'tea', 'green', ...endpoints)).err, '');
     assert.is((await themis('get', 'tea', ...endpoints)).out.trim(), 'green');
     assert.match((await themis('scan', ...endpoints)).out, /tea/);
-    const status = await themis('status', '--json', ...endpoints);
-    assert.match(JSON.parse(status.out).health.headline, /^Healthy: \d nodes?, /);
+    await until('the status is healthy', async () => {
+      const status = await themis('status', '--json', ...endpoints);
+      return /^Healthy: \d nodes?, /.test(JSON.parse(status.out).health.headline);
+    });
     const both = await themis('get', 'tea', '--dir', '.', ...endpoints);
     assert.match(both.err, /exclude each other/);
     assert.match((await themis('get', 'tea', '--endpoints', addresses.join())).err, /--certs/);

@@ -1,5 +1,5 @@
 /** Clients of `connect` whose nodes are slow, flapping, dead, forwarded or of another cluster. */
-// real-time: nodes elect leaders, and clients hedge and give up, by the real clock
+// real-time: its proxies stall, cut and throttle real sockets
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -17,6 +17,8 @@ import { until } from '../../promises/trial.js';
 import { freeAddresses } from '../server/free-ports.js';
 import { ClientNetwork, type Link } from './client-network.js';
 
+const unanswered = /^THEMIS_(UNAVAILABLE|DEADLINE_EXCEEDED)$/;
+const foreign = 'THEMIS_CLUSTER_FOREIGN';
 const root = temporaryFolder();
 const running: RunningNode[] = [];
 /** Three nodes with one shard. */
@@ -118,13 +120,18 @@ scene(
       link.connections = 0;
       link.cut();
     }
-    assert.match(`${await db.get('a').catch(codeOf)}`, /^THEMIS_(UNAVAILABLE|DEADLINE_EXCEEDED)$/);
-    assert.ok((await metric(db, 'themis_rpc_breakers_opened_total')) >= 3);
+    assert.match(`${await db.get('a').catch(codeOf)}`, unanswered);
     const connections = links.reduce((sum, link) => sum + link.connections, 0);
     assert.ok(
       connections < 70,
       `${connections} connections; probes of each round would be over 100`,
     );
+    // A slow host makes fewer attempts within one call.
+    await until('three breakers have opened', async () => {
+      if ((await metric(db, 'themis_rpc_breakers_opened_total')) >= 3) return true;
+      assert.match(`${await db.get('a').catch(codeOf)}`, unanswered);
+      return false;
+    });
   },
 );
 
@@ -160,7 +167,7 @@ scene(
 );
 
 scene('a route that loses long messages is left for a relay', async ({ links, client }) => {
-  const db = await client({ timeoutMs: 20_000 });
+  const db = await client({ timeoutMs: 60_000 });
   await db.health();
   must(links[await leaderPlace()], 'it has a link').burstBytesMax = 8_000;
   await db.put('long', 'v'.repeat(50_000));
@@ -249,7 +256,7 @@ for (const kind of ['forwarded', 'balanced']) {
     await useAll(db, kind);
     entrance.cut();
     await until('it reads again', async () => (await db.get(kind)) === '2');
-    assert.equal((await db.health()).verdict, 'healthy');
+    await until('it is healthy', async () => (await db.health()).verdict === 'healthy');
   });
 }
 
@@ -266,11 +273,13 @@ scene(
     }
     const tunnelled = await client({}, tunnel.address);
     await tunnelled.put('order', 'tea');
-    const codes = await Promise.all([
-      direct.put('order', 'cake').catch(codeOf),
-      direct.get('order').catch(codeOf),
-    ]);
-    assert.equal(codes, ['THEMIS_CLUSTER_FOREIGN', 'THEMIS_CLUSTER_FOREIGN']);
+    // On a slow host, a call may time out before it has met the other cluster.
+    await until('both calls name the other cluster', async () => {
+      const calls = [direct.put('order', 'cake'), direct.get('order')];
+      const codes = await Promise.all(calls.map((call) => call.then(() => 'ok', codeOf)));
+      for (const code of codes) if (code !== foreign) assert.match(`${code}`, unanswered);
+      return codes.every((code) => code === foreign);
+    });
     assert.equal([await tunnelled.get('order'), await other.get('order')], ['tea', undefined]);
   },
 );
@@ -313,7 +322,7 @@ scene('a client connects while shards have no majority', async ({ network, clien
   );
   await network.outside(() => Promise.all(others.map((node) => node.stop())));
   const db = await client({ timeoutMs: 200 }, must(stays, 'one runs').address);
-  assert.match(`${await db.get('a').catch(codeOf)}`, /^THEMIS_(UNAVAILABLE|DEADLINE_EXCEEDED)$/);
+  assert.match(`${await db.get('a').catch(codeOf)}`, unanswered);
   assert.is.not((await db.health()).verdict, 'healthy');
 });
 

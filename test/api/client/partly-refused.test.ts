@@ -1,5 +1,5 @@
 /** Each node judges certificates by its own files, so some may refuse what others accept. */
-// real-time: nodes elect leaders, and calls wait for silent nodes, by the real clock
+// real-time: nodes judge certificates in real TLS handshakes
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

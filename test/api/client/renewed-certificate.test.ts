@@ -1,5 +1,5 @@
 /** Clients of `connect` whose certificate a node revokes while they work. */
-// real-time: the node polls its certificates by the real clock
+// real-time: TLS on sockets, with certificates that are read again from real files
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,6 +20,7 @@ import {
   node,
   nowMs,
 } from '../../network/security/certificates.js';
+import { until } from '../../promises/trial.js';
 
 const root = temporaryFolder();
 
@@ -31,10 +32,17 @@ function folderWith(name: string, { certificate, key }: Issued): string {
   return folder;
 }
 
+/** The number of certificates of a holder that expire soon. */
+async function expiringAt(source: { metrics(): Promise<string> }, holder: 'self' | 'client') {
+  const series = new RegExp(`^themis_certificates_expiring\\{holder="${holder}"\\} (\\d)`, 'm');
+  return series.exec(await source.metrics())?.[1];
+}
+
 test('a renewed client loses no call and no change; another gets the reason', async () => {
   const release = keepProcessAlive();
   const web = client('web', 'read', 'write');
-  const old = issueFor(web);
+  // It expires soon, so that a metric shows when the client has read its successor.
+  const old = issueFor(web, { startMs: nowMs - 29 * dayMs, endMs: nowMs + dayMs });
   const certificates = folderWith('node', issueFor(node(1)));
   const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
   const options = { listen: '127.0.0.1:0', certificates, shards: 1, engine };
@@ -50,8 +58,9 @@ test('a renewed client loses no call and no change; another gets the reason', as
         for (const change of changes) if (change.type === 'put') seen.push(String(change.value));
       }
     })();
+    assert.is(await expiringAt(renewed, 'self'), '1');
     folderWith('renewed', issueFor(web));
-    await pause(nodeTimers(), limits.certificatePollMs);
+    await until('the client is renewed', async () => (await expiringAt(renewed, 'self')) === '0');
     writeFileSync(join(certificates, 'revoked'), new X509Certificate(old.certificate).serialNumber);
     const written: string[] = [];
     const write = async (): Promise<void> => {
@@ -91,10 +100,7 @@ test('client and node warn of its certificate until it is renewed, and stay heal
   await running.whenReady();
   const aged = issueFor(web, { startMs: nowMs - 29 * dayMs, endMs: nowMs + dayMs });
   const db = await connect(running.address, { certificates: folderWith('aged', aged) });
-  const expiring = async (): Promise<unknown[]> => [
-    /^themis_certificates_expiring\{holder="self"\} (\d)/m.exec(await db.metrics())?.[1],
-    /^themis_certificates_expiring\{holder="client"\} (\d)/m.exec(await running.metrics())?.[1],
-  ];
+  const expiring = () => Promise.all([expiringAt(db, 'self'), expiringAt(running, 'client')]);
   try {
     await db.put('a', '1');
     const { findings, caveats } = await db.health();

@@ -13,12 +13,12 @@ import {
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../src/index.js';
 import { codeOf, MiB } from '../../../src/runtime/base/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { until } from '../../promises/trial.js';
 
 const old = Buffer.alloc(2 * MiB, 'old');
 const bytesMax = 20 * MiB;
@@ -69,10 +69,7 @@ async function assertUnchanged(what: string): Promise<void> {
   const value = await db.get<string, Buffer>('key', { valueEncoding: 'buffer' });
   assert.ok(value?.equals(old), what);
   // Devices may finish what they were writing before it is forgotten.
-  for (let attempt = 0; (await liveBytesNow()) !== liveBytes; attempt++) {
-    assert.ok(attempt < 500, `${what}: ${(await liveBytesNow()) - liveBytes} bytes are left over`);
-    await setTimeout(10);
-  }
+  await until(`${what} has left no bytes`, async () => (await liveBytesNow()) === liveBytes);
 }
 
 test('a client that goes away in the middle of its upload changes nothing', async () => {

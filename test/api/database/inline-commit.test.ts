@@ -1,5 +1,5 @@
 /** The option `inlineCommit`, with real threads and files: who writes the log, and who may ask. */
-// real-time: the log thread lends the log for milliseconds of the real clock
+// real-time: the event loop and the log thread share a real file
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'uvu';

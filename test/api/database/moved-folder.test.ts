@@ -1,5 +1,5 @@
 /** A store whose folder is taken away while it is open stops acknowledging writes. */
-// real-time: the log checks its place by the real clock
+// real-time: it moves a real folder under the log thread
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';

@@ -2,16 +2,16 @@
  * Values from streams of every kind. What fails rejects with a code, keeps the value that the key
  * had and leaves nothing on the devices; keys are in the encodings of the database and sublevels.
  */
-// real-time: it waits five seconds for device threads to delete a failed stream's fragments
+// real-time: device threads write and delete the fragments of its streams
 import { addAbortSignal, PassThrough, Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
-import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../src/index.js';
 import { codeOf, MiB } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { until } from '../../promises/trial.js';
 
 type Source = Parameters<Themis['putStream']>[1];
 type Options = Parameters<Themis['putStream']>[2];
@@ -40,10 +40,7 @@ async function liveBytesNow(): Promise<number> {
 async function assertUnchanged(what: string): Promise<void> {
   assert.ok((await db.get<string, Buffer>('key', raw))?.equals(old), what);
   // Devices may finish what they were writing before it is forgotten.
-  for (let attempt = 0; (await liveBytesNow()) !== liveBytes; attempt++) {
-    assert.ok(attempt < 500, `${what}: ${(await liveBytesNow()) - liveBytes} bytes are left over`);
-    await setTimeout(10);
-  }
+  await until(`${what} has left no bytes`, async () => (await liveBytesNow()) === liveBytes);
 }
 
 /** A source that the types forbid, as a program without types would give it. */
@@ -147,8 +144,7 @@ test('an upload that is refused can still fail later, when its client goes away'
   );
   assert.not(upload.destroyed, 'or there would be no answer');
   // Without a listener this would end the process.
-  upload.destroy(mine);
-  await setTimeout(1);
+  await new Promise((resolve) => upload.destroy(mine).on('close', resolve));
   assert.ok(upload.destroyed);
 });
 
@@ -206,7 +202,7 @@ test('sublevels have streams under their own keys, in their encodings', async ()
   assert.is(await text(byNumber.getStream(7)).catch(codeOf), 'THEMIS_KEY_NOT_FOUND');
   const brief = db.sublevel('brief', { ttlMs: 1 });
   await brief.putStream('gone', Readable.from(['soon']));
-  while ((await brief.stat('gone')) !== undefined) await setTimeout(1);
+  await until('it has expired', async () => (await brief.stat('gone')) === undefined);
 });
 
 test.run();

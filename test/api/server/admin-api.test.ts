@@ -1,5 +1,5 @@
 /** The HTTP port of nodes: readiness for maintenance, and the admin API with its guards. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: HTTP and TLS on real sockets
 import { readFileSync, rmSync } from 'node:fs';
 import { request as plain } from 'node:http';
 import { request as secure } from 'node:https';

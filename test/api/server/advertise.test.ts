@@ -1,5 +1,5 @@
 /** Nodes that are reached at another address than the one they listen on. */
-// real-time: nodes gossip and elect leaders by the real clock
+// real-time: it forwards real ports
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
@@ -61,7 +61,7 @@ test('nodes behind forwarded ports found a cluster, which lists those ports', as
 
 test('a node that listens on all addresses needs one to advertise, once', async () => {
   // Links in memory: no socket is opened.
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   const refused = /^listen is .*, which other machines cannot call; give advertise/;
   const steps: [listen: string, advertise: string | undefined, expected: RegExp][] = [
     ['0.0.0.0:7101', undefined, refused],
@@ -82,7 +82,7 @@ test('a node that listens on all addresses needs one to advertise, once', async 
 });
 
 test('the address of a running member is refused, and the directory stays', async () => {
-  const world = new NodeWorld(2);
+  const world = new NodeWorld(2, 'virtual');
   const [first = '', second = ''] = world.peers;
   const refused = `THEMIS_PORT_UNAVAILABLE advertise is ${first}, where node 1 answers`;
   const outcomeOf = (node: number, advertise: string) =>

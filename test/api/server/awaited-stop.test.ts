@@ -1,5 +1,5 @@
 /** An application that awaits a node has no timer of its own to keep it alive. */
-// real-time: the node looks for its peers by the real clock
+// real-time: it observes the exit of a real process
 import { spawn } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
 /** Nodes that reach each other over sockets. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: nodes listen on real ports, with TLS
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';

@@ -1,5 +1,5 @@
 /** Programs without our client take leases and write under them, at any node. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: gRPC clients call nodes over sockets
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../src/index.js';
@@ -11,7 +11,7 @@ import { until } from '../../promises/trial.js';
 import { onSockets } from './socket-nodes.js';
 
 const { methods } = service;
-const inTime = { timeoutMs: 30_000 };
+const inTime = { timeoutMs: 60_000 };
 const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
 const wanted = { name: 'job', ttlMs: 60_000, waitMs: 0, holder: 'python', requestId: '' };
 

@@ -1,5 +1,5 @@
 /** The real program under a low limit of open files, with more clients than that. */
-// real-time: the node elects itself by the real clock
+// real-time: a real process has a limit of descriptors
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,5 @@
 /** The Python example of the manual, with code that protoc generates from the shipped protos. */
-// real-time: a node founds its cluster by the real clock
+// real-time: a Python process calls a node over a socket
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /** Each relative path means what it did at the call, although the process goes elsewhere at once. */
-// real-time: nodes elect leaders by the real clock
+// real-time: it changes the working directory under real files and sockets
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

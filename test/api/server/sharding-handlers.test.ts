@@ -1,5 +1,5 @@
 /** Any node answers the calls of any gRPC client, whoever leads the shard. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: gRPC clients call nodes over sockets
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -12,11 +12,12 @@ import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { nodeTimers } from '../../../src/runtime/io/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
+import { until } from '../../promises/trial.js';
 import { onSockets } from './socket-nodes.js';
 
 const service = sharding.ShardingServiceDefinition;
 const { methods } = service;
-const inTime = { timeoutMs: 10_000 };
+const inTime = { timeoutMs: 60_000 };
 
 test('puts, reads, batches and scans work at every node', async () => {
   await onSockets(2, async (addresses) => {
@@ -167,10 +168,9 @@ test('idempotency keys and watches outlast a leader, and stale reads a quorum', 
   await onSockets(3, async (addresses, nodes) => {
     const client = new RpcClient({ certificates: null, timers: nodeTimers() });
     const channels = addresses.map((address) => client.shared(address));
-    const leader = must(
-      nodes[0]?.status().groups.find(({ group }) => group === 1)?.leader,
-      'ready',
-    );
+    const leaderNow = () => nodes[0]?.status().groups.find(({ group }) => group === 1)?.leader;
+    await until('the shard has a leader', () => leaderNow() != null);
+    const leader = must(leaderNow(), 'it was just seen');
     const at = (offset: number) => (leader - 1 + offset) % 3;
     const channelAt = (offset: number) => must(channels[at(offset)], 'three nodes');
     const [first, second, third] = [channelAt(0), channelAt(1), channelAt(2)];

@@ -1,5 +1,5 @@
 /** For each shared resource of a node, one client takes all it can, and another is still served. */
-// real-time: a node elects its leaders by the real clock, and is reached over TLS
+// real-time: clients exhaust real TLS connections and HTTP/2 windows
 import { randomBytes } from 'node:crypto';
 import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
 import { connect as connectTcp } from 'node:net';

@@ -1,5 +1,5 @@
 /** Beside another client, a node does little work of a long call between two polls of its sockets. */
-// real-time: a node elects its leaders by the real clock
+// real-time: it counts the work between two polls of real sockets
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,5 +1,5 @@
 /** Nodes that found a cluster, start again, and lose their folders. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: it copies, swaps and deletes the real folders of nodes
 import { copyFileSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -16,9 +16,14 @@ async function turns(count: number): Promise<void> {
 }
 
 /** Runs a test on a cluster of its own. */
-function onNodes(name: string, count: number, run: (world: NodeWorld) => Promise<void>): void {
+function onNodes(
+  name: string,
+  count: number,
+  run: (world: NodeWorld) => Promise<void>,
+  kind: 'real' | 'virtual' = 'real',
+): void {
   test(name, async () => {
-    const world = new NodeWorld(count);
+    const world = new NodeWorld(count, kind);
     try {
       await run(world);
     } finally {
@@ -129,6 +134,7 @@ onNodes(
     const [fourth] = await world.startAll([4], { peers: [follower.address] });
     assert.is(fourth.status().node, 4);
   },
+  'virtual',
 );
 
 onNodes('an older copy of a folder is not used', 3, async (world) => {
@@ -143,44 +149,49 @@ onNodes('an older copy of a folder is not used', 3, async (world) => {
   assert.is(second.status().incarnation, 2);
 });
 
-onNodes('a node that is stopped while it opens states closes them', 1, async (world) => {
-  const { machine } = world;
-  const states = { opened: 0, closed: 0 };
-  let stopping: Promise<void> | null = null;
-  const member = (backend: Backend): Backend => {
-    const { openReadHandle, startState } = backend;
-    return Object.assign(backend, {
-      openReadHandle: async (path: string) => {
-        const state = await openReadHandle(path);
-        states.opened++;
-        const close = state.close.bind(state);
-        return Object.assign(state, { close: () => close().finally(() => states.closed++) });
+onNodes(
+  'a node that is stopped while it opens states closes them',
+  1,
+  async (world) => {
+    const { machine } = world;
+    const states = { opened: 0, closed: 0 };
+    let stopping: Promise<void> | null = null;
+    const member = (backend: Backend): Backend => {
+      const { openReadHandle, startState } = backend;
+      return Object.assign(backend, {
+        openReadHandle: async (path: string) => {
+          const state = await openReadHandle(path);
+          states.opened++;
+          const close = state.close.bind(state);
+          return Object.assign(state, { close: () => close().finally(() => states.closed++) });
+        },
+        startState: async (...start: Parameters<typeof startState>) => {
+          const client = await startState(...start);
+          await world.until(() => world.running.has(1));
+          stopping ??= world.stop(1);
+          // The stop goes on as far as it can without this state.
+          await turns(1_000);
+          return client;
+        },
+      });
+    };
+    world.machine = {
+      ...machine,
+      engine: (directory, options) => {
+        const engine = machine.engine(directory, options);
+        return { ...engine, member: () => member(engine.member()) };
       },
-      startState: async (...start: Parameters<typeof startState>) => {
-        const client = await startState(...start);
-        await world.until(() => world.running.has(1));
-        stopping ??= world.stop(1);
-        // The stop goes on as far as it can without this state.
-        await turns(1_000);
-        return client;
-      },
-    });
-  };
-  world.machine = {
-    ...machine,
-    engine: (directory, options) => {
-      const engine = machine.engine(directory, options);
-      return { ...engine, member: () => member(engine.member()) };
-    },
-  };
-  await world.start(1);
-  await world.until(() => stopping !== null);
-  await stopping;
-  await turns(1_000);
-  // States open side by side.
-  assert.ok(states.opened > 0);
-  assert.is(states.closed, states.opened);
-});
+    };
+    await world.start(1);
+    await world.until(() => stopping !== null);
+    await stopping;
+    await turns(1_000);
+    // States open side by side.
+    assert.ok(states.opened > 0);
+    assert.is(states.closed, states.opened);
+  },
+  'virtual',
+);
 
 onNodes('of two processes with one identity the first goes on', 3, async (world) => {
   await world.startAll([1, 2, 3]);

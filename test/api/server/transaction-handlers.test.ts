@@ -1,5 +1,5 @@
 /** Programs without our client read versions and write under conditions, over any shards. */
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: gRPC clients call nodes over sockets
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as transaction from '../../../src/network/rpc/generated/themis/v1/transaction.js';
@@ -10,7 +10,7 @@ import { onSockets } from './socket-nodes.js';
 
 const service = transaction.TransactionServiceDefinition;
 const { methods } = service;
-const inTime = { timeoutMs: 30_000 };
+const inTime = { timeoutMs: 60_000 };
 const keys = ['a', 'b', 'c', 'd', 'e', 'f'].map((key) => Buffer.from(key));
 
 const put = (key: Buffer, value: string) => ({

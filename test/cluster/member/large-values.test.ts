@@ -1,6 +1,6 @@
 /** Large values while nodes leave the cluster, and are lost. */
 // long: each case founds a cluster and waits for its repairs
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: it deletes real volumes and devices under their threads
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -16,7 +16,7 @@ const key = Buffer.from('film');
 const value = Buffer.alloc(9 * MiB, 'frames');
 
 test('a node leaves when others have its fragments, and another one may be lost', async () => {
-  const world = new NodeWorld(4);
+  const world = new NodeWorld(4, 'virtual');
   world.nodeLostMs = 1_000;
   try {
     await world.startAll([1, 2, 3, 4], { shards: 1 });
@@ -47,7 +47,7 @@ test('a node leaves when others have its fragments, and another one may be lost'
 });
 
 test('a value that a lone node took outlives that node after others have joined', async () => {
-  const world = new NodeWorld(1);
+  const world = new NodeWorld(1, 'virtual');
   try {
     const [lone] = await world.startAll([1], { shards: 1, peers: undefined });
     const client = await clientOf(world);

@@ -1,6 +1,6 @@
 /** A node that has acknowledged writes which its cluster has lost says so, and gives them up. */
 // long: each case founds a cluster and starts it twice
-// real-time: nodes gossip and elect leaders by the real clock
+// real-time: it swaps real folders, and a command exports one of them
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';

@@ -1,6 +1,6 @@
 /** A start without some of a node's files leaves the folder so that they can be put back. */
 // long: each case founds a cluster and starts it several times
-// real-time: nodes gossip and elect leaders by the real clock
+// real-time: it removes, truncates and links real files
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'uvu';

@@ -1,6 +1,6 @@
 /** Copies of the folder of a running node, which lack what it accepted since. */
 // long: each case founds a cluster and copies its folders
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: it copies the real folders of running nodes
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,6 +1,5 @@
 /** All logs of a cluster hold the same commands. */
-// real-time: nodes gossip and elect leaders by the real clock
-import { rmSync } from 'node:fs';
+// virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { segmentBytesOf } from '../../../src/storage/wal/index.js';
@@ -27,7 +26,7 @@ async function refusalOf(world: NodeWorld, node: number, segmentBytes: number): 
 }
 
 test('a node with an empty folder takes the size of the cluster, or is refused', async () => {
-  const world = new NodeWorld(3);
+  const world = new NodeWorld(3, 'virtual');
   try {
     await world.start(1, sized(MiB));
     await world.start(2, sized());
@@ -35,7 +34,7 @@ test('a node with an empty folder takes the size of the cluster, or is refused',
     await world.startAll([3], sized(MiB), [1, 2]);
 
     await world.stop(1);
-    rmSync(world.folder(1), { recursive: true });
+    world.machine.fileSystem.removeTree(world.folder(1));
     assert.match(await refusalOf(world, 1, 64 * MiB), /Start it with 1048576/);
     await world.startAll([1], sized());
 
@@ -49,7 +48,7 @@ test('a node with an empty folder takes the size of the cluster, or is refused',
 });
 
 test('sizes that hold the longest command may differ', async () => {
-  const world = new NodeWorld(2);
+  const world = new NodeWorld(2, 'virtual');
   try {
     await world.start(1, sized(18 * MiB));
     await world.startAll([2], sized(32 * MiB), [1]);

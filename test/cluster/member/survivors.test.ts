@@ -1,6 +1,6 @@
 /** The stopped nodes that are left after a majority was lost. */
 // long: each case founds a cluster and loses its majority
-// real-time: nodes gossip, detect failures and elect leaders by the real clock
+// real-time: it recovers and backs up real folders
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';

@@ -1,5 +1,5 @@
 /** Nodes that announce themselves in a real etcd, and clients that find them there. */
-// real-time: etcd must start, elect itself and answer within deadlines
+// real-time: etcd is a real process
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

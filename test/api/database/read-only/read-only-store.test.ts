@@ -1,5 +1,5 @@
 /** A store that is only read: it serves what was acknowledged, and its folder stays as it is. */
-// real-time: health waits three seconds at most for a leader's first count of fragments
+// real-time: it reads the real folders and locks of killed processes
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../../src/index.js';
 import { codeOfFailure } from '../../../crash/memory-machine.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { until } from '../../../promises/trial.js';
 
 const writer = fileURLToPath(new URL('./killed-writer.js', import.meta.url));
 
@@ -67,6 +68,9 @@ test('a cluster serves what its folders have together, a majority of them', asyn
   fs.rmSync(join(folder, 'node-2'), { recursive: true });
   await readWhole(folder);
   const db = await open(folder, { readOnly: true });
+  await until('large values are surveyed', async () => {
+    return !(await db.health()).caveats.join().includes('still being surveyed');
+  });
   const { verdict, findings } = await db.health();
   await db.close();
   assert.is(verdict, 'degraded');

@@ -1,5 +1,5 @@
 /** Tellers share a folder, while its owners are killed or leave. No call may fail. */
-// real-time: calls wait for the next owner for a limited time
+// real-time: owners are processes and threads that it kills
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';

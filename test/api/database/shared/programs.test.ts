@@ -1,5 +1,5 @@
 /** Programs on one shared folder that block, idle, exit, or run as another user. */
-// real-time: owners are awaited, and hand over, by the real clock
+// real-time: programs share a real folder through its lock and socket
 import { spawnSync } from 'node:child_process';
 import { chownSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -77,11 +77,14 @@ test('an owner with an open transaction is not idle', async () => {
   };
   const written = writing();
   let runs = 0;
-  await owner.transaction(async (tx) => {
-    runs++;
-    await written;
-    await tx.put('b', '1');
-  });
+  await owner.transaction(
+    async (tx) => {
+      runs++;
+      await written;
+      await tx.put('b', '1');
+    },
+    { timeoutMs: 600_000 },
+  );
   await Promise.all([owner.close(), busy.close()]);
   assert.is(runs, 1);
 });

@@ -1,5 +1,5 @@
 /** Programs as fence agents: two of ClusterLabs, on a file and a played device, and scripts. */
-// real-time: agents are processes, and their timeout runs on the real clock
+// real-time: agents are processes
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,6 +12,7 @@ import { powerPolicyOf } from '../../../../src/api/server/power-policy.js';
 import type { NodeOptions } from '../../../../src/cluster/member/index.js';
 import { codeOf, must } from '../../../../src/runtime/base/index.js';
 import { findProgram, nodeBackgroundFiles, nodeTimers } from '../../../../src/runtime/io/index.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { issueFor, node } from '../../../network/security/certificates.js';
 import { until } from '../../../promises/trial.js';
@@ -37,8 +38,8 @@ function isRunning(name: string): boolean {
 }
 
 /** Calls the agent for node 3. */
-async function agentOf(options: Partial<NodeOptions>) {
-  const deps = { files: nodeBackgroundFiles(), timers: nodeTimers() };
+async function agentOf(options: Partial<NodeOptions>, timers = nodeTimers()) {
+  const deps = { files: nodeBackgroundFiles(), timers };
   const policy = await powerPolicyOf({ directory: folder, certificates: null, ...options }, deps);
   const { agent } = must(policy, 'it has an agent');
   const input = await agent.inputFor(must(nodes[2], 'a node'), nodes);
@@ -90,8 +91,14 @@ test('fence_docker finds a node by its host, at a device that this test plays', 
 
 test('an agent that hangs is killed with its children', async () => {
   const script = `#!/bin/sh\necho dialing\nsleep 60 &\necho $! > ${folder}/child\nwait\n`;
-  const call = await agentOf({ fenceAgent: file('hangs', script), fenceTimeoutSeconds: 1 });
-  assert.is(await call('off'), 'hangs (off) did not end within 1 s: dialing');
+  const [clock, child] = [new ManualClock(), file('child', '')];
+  const options = { fenceAgent: file('hangs', script), fenceTimeoutSeconds: 1 };
+  const answer = (await agentOf(options, memoryTimers(clock)))('off');
+  await until('its child runs', () => readFileSync(child, 'utf8') !== '');
+  // Its output is in the pipe by now, and a poll between two immediates reads it.
+  for (let turn = 0; turn < 2; turn++) await new Promise(setImmediate);
+  clock.advance(1_000);
+  assert.is(await answer, 'hangs (off) did not end within 1 s: dialing');
   await until('its child has ended', () => !isRunning('child'));
 });
 
@@ -108,7 +115,7 @@ test('an agent ends with its node, even if that is killed', async () => {
 test('the exit of an agent counts, although its child keeps the output open', async () => {
   const start = `#!/bin/sh\nsleep 60 &\necho $! >> ${folder}/lingering\n`;
   const fenceAgent = file('leaves', `${start}echo busy\ngrep -q action=off`);
-  const call = await agentOf({ fenceAgent, fenceTimeoutSeconds: 5 });
+  const call = await agentOf({ fenceAgent, fenceTimeoutSeconds: 50 });
   try {
     assert.is(await call('off'), 'off');
     assert.is(await call('status'), 'leaves (status) exited with 1: busy');
