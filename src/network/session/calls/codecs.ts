@@ -509,10 +509,35 @@ const fragmentFields = { blob: varint, stripe: varint, number: varint };
 export const fragmentName = fields(fragmentFields);
 export const expectedFragment = fields({ ...fragmentFields, digest: varint });
 
+/** The length of a sealed fragment. */
+export const fragmentBytes: typeof varint = {
+  write: varint.write,
+  read: (body) => {
+    const length = body.varint();
+    if (length === 0) throw malformed('A fragment has no bytes.');
+    return length;
+  },
+};
+
 const blobExtents = listOf(fields({ blob: varint, stripes: varint, width: varint }));
 
-/** A node deletes at most `surveyBatch` values in one call; a survey finds the others. */
+/**
+ * A node deletes at most `surveyBatch` values in one call, and as many fragments as the longest
+ * manifest lists; a survey finds the others. More are not malformed: a stream that was too long for
+ * a manifest leaves them.
+ */
 export const removedBlobs: typeof blobExtents = {
   write: blobExtents.write,
-  read: (body) => blobExtents.read(body).slice(0, limits.surveyBatch),
+  read: (body) => {
+    let fragmentsLeft = limits.manifestBytesMax / Uint32Array.BYTES_PER_ELEMENT;
+    const extents = blobExtents.read(body).slice(0, limits.surveyBatch);
+    return extents.map(({ blob, stripes: asked, width }) => {
+      if (width === 0 || width > limits.shardsMax) {
+        throw malformed(`No stripe has ${width} fragments.`);
+      }
+      const stripes = Math.min(asked, Math.floor(fragmentsLeft / width));
+      fragmentsLeft -= stripes * width;
+      return { blob, stripes, width };
+    });
+  },
 };

@@ -493,7 +493,7 @@ export const methods = {
 
   // Their fragments: see FragmentNode.
   appendFragment: row(62, node, [fragment, payload], done),
-  readFragment: row(63, node, [plain(c.expectedFragment), a.number], bytesOrNone),
+  readFragment: row(63, node, [plain(c.expectedFragment), plain(c.fragmentBytes)], bytesOrNone),
   findFragments: row(64, node, [a.manifests, plain(c.trailing(c.repairFence))], answerOf(c.keys)),
   verifyFragments: row(90, node, [a.number, a.number, a.manifest], aNumber),
   removeFragments: row(65, node, [plain(c.removedBlobs)], done),
