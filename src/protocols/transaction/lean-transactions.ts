@@ -3,7 +3,7 @@
  * transaction that stays lean proposes its writes in the tick in which its callback ends. After an
  * upgrade, the runner's loop of attempts awaits the same run of the callback.
  */
-import { Deferred, must } from '../../runtime/base/index.js';
+import { assert, Deferred, must } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { RunningAttempt } from './attempts.js';
 import { LeanAttempt, type LeanShard } from './lean-attempt.js';
@@ -61,7 +61,10 @@ export class LeanTransactions {
   readonly upgradeAll = (): void => {
     const begun = this.#begun;
     this.#begun = [];
-    for (const attempt of begun) if (attempt.isLean) attempt.upgrade();
+    for (const attempt of begun) {
+      if (attempt.isLean) attempt.upgrade();
+      assert(!attempt.isLean, 'no attempt stays lean beyond its tick');
+    }
   };
 }
 

@@ -1,5 +1,5 @@
 /** A cursor over several shards, in the order of keys. Each shard is read at one version. */
-import { compareBytes } from '../../runtime/base/index.js';
+import { assert, compareBytes } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   bytesOfEntry,
@@ -41,7 +41,10 @@ export class MergedCursor implements StoreCursor {
     this.#seekAll();
     const entries: StoreEntry[] = [];
     for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
-      if (this.#sources.some(isEmpty)) await fill(this.#sources, count);
+      if (this.#sources.some(isEmpty)) {
+        await fill(this.#sources, count);
+        assert(!this.#sources.some(isEmpty), 'every unfinished shard has a buffered entry');
+      }
       const next = this.#nextOf();
       if (next === null) break;
       const entry = next.buffer[next.at++] as StoreEntry;

@@ -10,6 +10,7 @@
  *
  * Invariant: all values of an answer are those of its version, with expiry judged at one time.
  */
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { nameOf, rangeOf } from './common/key-span.js';
 import type { TrackedRead, TrackRequest } from './participant/shard-commits.js';
@@ -49,6 +50,7 @@ async function readNewestVersion(
   // The transaction may order this version against another shard, so later reads must see it.
   shard.raiseHorizon(version);
   shard.recorded.keep(keepMs);
+  assert(recentWrites.isRecording, 'the writes after the version of a read are recorded');
 
   /** The expiry times of the live values that have a TTL, by key name. */
   const expiries = new Map<string, number>();
@@ -74,6 +76,7 @@ async function readNewestVersion(
 
   const since = recentWrites.unchangedSince(names);
   if (shard.ballot !== ballot || since > version) return null;
+  assert(values.length === names.length, 'a read answers each of its keys');
   return {
     point: { ballot, version },
     since,

@@ -18,7 +18,7 @@
  * - In a range of short-lived values, a value expires during each attempt. Two attempts show that.
  *   The third takes a turn that delays the expiries in its ranges (participant/leader-turns.ts).
  */
-import { Deferred } from '../../runtime/base/index.js';
+import { assert, Deferred } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { AttemptDeps } from './attempt-shell.js';
@@ -180,7 +180,10 @@ export class RetryTurns {
       local.leave();
     };
     try {
+      let previous = Number.NEGATIVE_INFINITY;
       for (const [shard, keys] of wanted) {
+        assert(shard > previous, 'leaders are asked in ascending order of their shards');
+        previous = shard;
         const turn = await this.#attempts.takeTurn(shard, keys);
         if (turn === null) continue;
         tickets.set(shard, turn.ticket);

@@ -2,7 +2,7 @@
  * Lets the scans of an attempt begin after the keys that it has deleted. Without that, taking the
  * first key of a range n times would step over n² deleted keys.
  */
-import { evictOldest, type KeyRange } from '../../runtime/base/index.js';
+import { assert, evictOldest, type KeyRange } from '../../runtime/base/index.js';
 import { isAboveRange, isBelowRange, nameOf } from './common/key-span.js';
 
 export interface ScanStart {
@@ -37,6 +37,7 @@ export class ScanStarts {
       inclusive === undefined,
       bound && `=${nameOf(bound)}`,
     ].join();
+    assert(this.#skipped.size <= startsMax, 'the starts of scans are bounded');
     const puts = this.#puts;
     const passed = (name: string): void => {
       // The scan does not see later puts.

@@ -7,7 +7,7 @@
  * - Each run is more than twice as long as the next newer run.
  */
 
-import { type KeyRange, lowerBound } from '../../runtime/base/index.js';
+import { assert, type KeyRange, lowerBound } from '../../runtime/base/index.js';
 import { isAboveRange, isBelowRange, isInRange } from './common/key-span.js';
 
 /** A write as the transaction's own cursors see it. */
@@ -32,6 +32,9 @@ export class SortedWrites {
       this.#runs.pop();
       run = merged(older, run);
     }
+    const olderLength = this.#runs.at(-1)?.length ?? Number.POSITIVE_INFINITY;
+    assert(olderLength > 2 * run.length, 'a run is more than twice as long as the next newer run');
+    assert(run.length >= entries.length, 'a merge keeps every new write');
     this.#runs.push(run);
   }
 

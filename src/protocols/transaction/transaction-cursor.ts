@@ -6,7 +6,7 @@
  * insert is a conflict.
  */
 
-import { type KeyRange, must } from '../../runtime/base/index.js';
+import { assert, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   bytesOfEntry,
@@ -90,6 +90,9 @@ export class TransactionCursor implements StoreCursor {
       else if (this.#isAtStart && entries.length === 0) this.#deps.start.passed(name);
     }
     this.#isAtStart = false;
+    const fetchedTo = this.#stored.at(-1)?.name;
+    const trackedTo = this.#isReverse ? this.#span?.low : this.#span?.high;
+    assert(fetchedTo === undefined || fetchedTo === trackedTo, 'every fetched entry is tracked');
     return entries;
   }
 

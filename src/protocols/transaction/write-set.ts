@@ -1,6 +1,6 @@
 /** Writes of a transaction: the last operation on each key. */
 
-import { copiedPart, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { assert, copiedPart, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { nameOf } from './common/key-span.js';
 import { type OwnCursor, SortedWrites } from './sorted-writes.js';
@@ -30,7 +30,11 @@ export class WriteSet {
   add(operation: TransactionOperation): void {
     const name = nameOf(operation.key);
     const before = this.#operations.get(name);
-    this.#bytes += bytesOf(operation) - (before === undefined ? 0 : bytesOf(before));
+    if (before !== undefined) {
+      this.#bytes -= bytesOf(before);
+      assert(this.#bytes >= 0, 'a replaced write was counted');
+    }
+    this.#bytes += bytesOf(operation);
     this.#operations.set(name, operation);
     this.#order?.unsorted.add(name);
     const isFew = this.#operations.size <= limits.batchOperationsMax;

@@ -9,7 +9,7 @@
  * - A spare is used only while a device is needed, so one failure does not use one at every open.
  * - Device numbers are never reused, and only working devices are written to.
  */
-import type { ThemisError } from '../../runtime/base/index.js';
+import { assert, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { RepairDevices, RepairDeviceView } from './repair-ports.js';
@@ -53,7 +53,8 @@ export class HotSpares {
       return;
     }
     if (this.#isStopped || this.#failing.has(number) || this.#overdue.has(number)) return;
-    const timer = this.#deps.timers.after(limits.spareGraceMs, () => {
+    const timer: TimerHandle = this.#deps.timers.after(limits.spareGraceMs, () => {
+      assert(this.#failing.get(number) === timer, 'a device has one grace period at a time');
       this.#failing.delete(number);
       this.#overdue.add(number);
       this.review();
@@ -112,6 +113,7 @@ export class HotSpares {
   /** The spare becomes active before any fragment is written to it. */
   #takeOver(spare: RepairDeviceView, { number }: RepairDeviceView): void {
     const { devices, replaced } = this.#deps;
+    assert(!this.#replaced.has(number), 'one failed device uses one spare');
     this.#replaced.set(number, false);
     devices.setRole(spare.number, 'active');
     devices.setRole(number, 'replaced');
@@ -122,6 +124,7 @@ export class HotSpares {
   /** Keeps a device that has returned meanwhile. */
   async #retire(number: number): Promise<void> {
     const { devices } = this.#deps;
+    assert(this.#replaced.get(number) === true, 'a device is removed only after a whole survey');
     const device = devices.devices.find((one) => one.number === number);
     if (device?.state === 'failed') await devices.removeDevice(number);
   }

@@ -1,6 +1,6 @@
 /** Asks the other replicas of a group for ranges of their states, and answers their queries. */
 import type { RangeMessage } from '../../../protocols/consensus/index.js';
-import { bufferOf, harmless } from '../../../runtime/base/index.js';
+import { assert, bufferOf, harmless } from '../../../runtime/base/index.js';
 import { bodyOf, bodyReader } from '../../../runtime/codec/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
@@ -86,7 +86,8 @@ export class RangeExchange {
     if (isInDoubt || index < Math.max(1, query.index) || this.#reading.has(from)) return busy;
     this.#reading.add(from);
     const answer = await this.#readPage(replica, query).catch(harmless('the peer asks again'));
-    this.#reading.delete(from);
+    const wasReading = this.#reading.delete(from);
+    assert(wasReading, 'one page is read for each peer at a time');
     return answer ?? busy;
   }
 

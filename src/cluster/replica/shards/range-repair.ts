@@ -93,10 +93,13 @@ export class RangeRepair {
     const { timers, random, events, clock } = backend;
     const name = `survey ${replica.node.self.node} ${replica.group} ${clock.monotonicMs()}`;
     const spanMs = this.#isPatient ? limits.rangeRetryMs : limits.rangeSurveyMsMax;
-    return timers.after(1 + random.stream(name).below(spanMs), async () => {
+    const timer: TimerHandle = timers.after(1 + random.stream(name).below(spanMs), async () => {
       await this.#survey().catch((error) => events.workFailed('The repair of ranges', error));
-      if (this.#timer !== null) this.#timer = this.#surveyLater();
+      if (this.#timer === null) return;
+      assert(this.#timer === timer, 'one survey runs or waits at a time');
+      this.#timer = this.#surveyLater();
     });
+    return timer;
   }
 
   get #isPatient(): boolean {

@@ -2,6 +2,7 @@
  * Keeps a leader recording its recent writes, so that it can validate remote transactions. These do
  * not report their end, so each asks for a duration.
  */
+import { assert } from '../../../runtime/base/index.js';
 import type { Timers } from '../../../runtime/io/index.js';
 import type { Reader, RecentWrites } from '../common/recent-writes.js';
 
@@ -38,7 +39,8 @@ export class RecordedFor {
     this.#untilMs = nowMs() + lastsMs;
     const end = (): void => {
       timer.cancel();
-      this.#ends.delete(end);
+      const wasOpen = this.#ends.delete(end);
+      assert(wasOpen, 'a recording ends once');
       recentWrites.end(reader);
     };
     const timer = timers.after(lastsMs, end);

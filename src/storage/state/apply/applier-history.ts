@@ -13,7 +13,7 @@
  * Blobs that a value names live as long as the value, in the state or in the history; then they
  * leave the registry.
  */
-import { bufferOf, keyAfter, latin1 } from '../../../runtime/base/index.js';
+import { assert, bufferOf, keyAfter, latin1 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
@@ -355,6 +355,7 @@ class PinnedKeys {
   }
 
   note(version: number, key: Uint8Array): void {
+    assert(Number.isFinite(version), 'a live version reads each history record that is kept');
     if (this.#unlisted.has(version)) return;
     const keys = this.#listed.get(version) ?? new Set();
     const text = latin1(key);
@@ -373,6 +374,7 @@ class PinnedKeys {
       for (const text of keys) texts.add(text);
       this.#dropList(version, keys);
     }
+    assert(this.#listed.size > 0 || this.#bytes === 0, 'no memory is counted without a list');
     const unlisted = [...this.#unlisted].filter(isReleased);
     for (const version of unlisted) this.#unlisted.delete(version);
     const keys = Array.from(texts, (text) => Buffer.from(text, 'latin1'));
@@ -383,8 +385,9 @@ class PinnedKeys {
     for (const [version, keys] of this.#listed) {
       this.#dropList(version, keys);
       this.#unlisted.add(version);
-      if (this.#bytes <= limits.pinnedKeysBytesMax) return;
+      if (this.#bytes <= limits.pinnedKeysBytesMax) break;
     }
+    assert(this.#bytes <= limits.pinnedKeysBytesMax, 'the lists of pinned keys are bounded');
   }
 
   #dropList(version: number, keys: ReadonlySet<string>): void {

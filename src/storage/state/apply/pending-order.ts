@@ -6,7 +6,13 @@
  * over each unsorted run, bisects each sorted run, and sorts one more. So rare searches sort almost
  * nothing, and frequent searches find almost every run sorted.
  */
-import { type KeyInterval, KiB, keyAfter, lowerBound } from '../../../runtime/base/index.js';
+import {
+  assert,
+  type KeyInterval,
+  KiB,
+  keyAfter,
+  lowerBound,
+} from '../../../runtime/base/index.js';
 import {
   nextOperation,
   operationHeaderBytes,
@@ -142,6 +148,8 @@ class Selection {
       if (last !== undefined && this.#compare(last, age) === 0) continue;
       const offset = this.#pending.offsetAt(age);
       if (kept.length >= count || bytes >= count * operationBytesMean) {
+        const isInside = this.#isBelow(age, this.#to) && !this.#isBelow(age, this.#from);
+        assert(isInside, 'the interval of a search only shrinks');
         const key = Uint8Array.from(operationKey(this.#memory, offset));
         if (isReverse) this.#from = keyAfter(key);
         else this.#to = key;

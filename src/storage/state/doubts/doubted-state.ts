@@ -78,6 +78,8 @@ export class DoubtedState {
   /** Puts the keys of lost blocks in doubt. Older records may have reappeared in their place. */
   async addLosses(losses: readonly DamagedKeyRange[]): Promise<void> {
     const doubts = withLosses(this.#doubts, losses, this.#meta.appliedIndex);
+    const wasInDoubt = this.#doubts.ranges.length > 0;
+    assert(!wasInDoubt || doubts.ranges.length > 0, 'only a page or a discard ends the doubts');
     const areListsHit = losses.some(({ last }) => compareKeys(last, userKeysEnd) >= 0);
     for (const range of areListsHit ? [allUserKeys] : doubts.ranges) {
       for await (const { key, record } of recordsIn(this.#store, range)) {
@@ -140,6 +142,7 @@ export class DoubtedState {
   }
 
   #putDoubts(doubts: StateDoubts): void {
+    assert(doubts.aheadUntil >= this.#doubts.aheadUntil, 'the index of the pages never falls');
     const isWhole = this.#meta.appliedIndex >= wholeFrom(doubts);
     const format = isWhole ? expiringStateFormat : doubtedStateFormat;
     this.#batch.put(doubtsKey, encodeDoubts(this.#kernel, doubts));

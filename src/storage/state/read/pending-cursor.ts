@@ -25,6 +25,7 @@
  */
 
 import {
+  assert,
   compareKeys,
   harmless,
   intervalBetween,
@@ -98,6 +99,7 @@ export class PendingCursor implements StoreCursor {
 
   /** Called once, when the state has applied the version, unless the cursor is closed. */
   stateApplied(): void {
+    assert(this.#applied === null && !this.#isClosed, 'a cursor releases its pin once');
     this.#applied = this.#open(this.#interval);
     this.#deps.release();
   }
@@ -158,6 +160,7 @@ export class PendingCursor implements StoreCursor {
 
   /** Windows grow, because each costs a search of all pending writes. */
   #openWindow(entries: number): MergedWindow {
+    assert(this.#applied === null, 'a window is opened only while its version is pinned');
     const { version, memory, hasExpired, search } = this.#deps;
     const [rest, isReverse] = [this.#rest, this.#isReverse];
     const count = Math.min(
