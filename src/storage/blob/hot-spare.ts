@@ -92,7 +92,8 @@ export class HotSpares {
 
   async #replaceOverdue(): Promise<void> {
     const { devices, isNeeded, isOwnFolder, replaced } = this.#deps;
-    for (const number of [...this.#overdue]) {
+    // Not a copy: a device may return and fail again while another device is remade.
+    for (const number of this.#overdue) {
       const device = devices.devices.find((one) => one.number === number);
       if (device?.state !== 'failed' || this.#replaced.has(number)) {
         this.#overdue.delete(number);
@@ -113,6 +114,7 @@ export class HotSpares {
   /** The spare becomes active before any fragment is written to it. */
   #takeOver(spare: RepairDeviceView, { number }: RepairDeviceView): void {
     const { devices, replaced } = this.#deps;
+    assert(!this.#failing.has(number), 'a device is replaced only after its grace period');
     assert(!this.#replaced.has(number), 'one failed device uses one spare');
     this.#replaced.set(number, false);
     devices.setRole(spare.number, 'active');

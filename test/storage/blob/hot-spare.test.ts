@@ -184,4 +184,16 @@ test('one that came back and failed again has the whole grace', async () => {
   await spares.stop();
 });
 
+test('a device that fails again while another is remade has the whole grace', async () => {
+  const { clock, heard, become } = played({ own: true, spares: 0 });
+  for (const number of [0, 1]) become(number, 'failed');
+  clock.advance(limits.spareGraceMs);
+  await Promise.resolve();
+  assert.equal(heard, ['remake 0']);
+  become(1, 'healthy');
+  become(1, 'failed');
+  await turns();
+  assert.equal(heard, ['remake 0', 'replaced by 9']);
+});
+
 test.run();
