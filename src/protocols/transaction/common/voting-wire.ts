@@ -1,6 +1,7 @@
 /** Encoding of three-phase messages, answers and votes. */
 import { ThemisError } from '../../../runtime/base/index.js';
 import { type Codec, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type {
   CommitVerdict,
   ParticipantPosition,
@@ -19,6 +20,18 @@ export const position: Codec<ParticipantPosition> = fields({
   shards: listOf(varint),
 });
 
+/** A shard's takeover waits in proportion to its rank. Logged positions are read unchecked. */
+const sentPosition: Codec<ParticipantPosition> = {
+  write: position.write,
+  read: (body) => {
+    const sent = position.read(body);
+    const { length } = sent.shards;
+    if (sent.rank < length && length <= limits.shardsOfClusterMax) return sent;
+    const message = `A commit sent the impossible rank ${sent.rank} among ${length} shards.`;
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+  },
+};
+
 /** A null attempt is encoded as the number 0, without a verdict. */
 const attempt: Codec<Vote['attempt']> = {
   write: (body, value) => {
@@ -35,7 +48,7 @@ export const vote: Codec<Vote> = fields({ elected: varint, attempt });
 
 export const votingMessage = kindsOf<VotingMessage>(
   {
-    prepare: { position },
+    prepare: { position: sentPosition },
     elect: { number: varint },
     attempt: { number: varint, verdict },
     finish: { verdict },
