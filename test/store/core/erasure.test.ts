@@ -145,10 +145,11 @@ test("a former device in a node's folder is reported", async () => {
   const folder = temporaryFolder();
   const db = await open<string, Buffer>(folder, { valueEncoding: 'buffer', replicas: 1 });
   await db.put('leaves', markedValue(newMark(), 2048 * KiB, 'random'));
-  await db.del('leaves');
   await db.close();
   renameSync(`${folder}/node-1/device-0`, `${folder}/node-1/device-0.old`);
   await db.open();
+  // Only after the move: a deletion frees the volume in the background, which leaves no trace.
+  await db.del('leaves');
   const failure = await db.compactRange(drop).catch((error) => error);
   assert.equal(failure?.hints.heldBy, [{ cause: 'device', node: 1 }]);
   assert.match(failure.message, '/device-0.old is no device of the store');
