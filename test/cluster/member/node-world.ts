@@ -1,6 +1,6 @@
 /** Clusters of nodes in this process, each on a folder of its own: real, or in virtual time. */
 
-import { cpSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeOptions, RunningNode } from '../../../src/cluster/member/index.js';
 import type { NodeOwner } from '../../../src/cluster/member/node-links.js';
@@ -20,6 +20,7 @@ import {
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Archiver } from '../../../src/store/backup/index.js';
 import { backendOnDisk, newDisk } from '../../api/database/cluster-world.js';
+import { copyLiveFolder } from '../../fixtures/live-folder.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { virtualRuntime } from '../../fixtures/virtual-runtime.js';
 import { MemoryLand } from './memory-links.js';
@@ -108,9 +109,9 @@ export class NodeWorld {
     return all as [RunningNode, ...RunningNode[]];
   }
 
-  /** Copies the folder of a node as it is now. */
+  /** Copies the folder of a node, which may be running. */
   copy(node: number, name: string): void {
-    cpSync(this.folder(node), join(this.root, name), { recursive: true });
+    copyLiveFolder(this.folder(node), join(this.root, name));
   }
 
   /**
