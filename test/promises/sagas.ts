@@ -56,6 +56,16 @@ async function interrupt({ db, site, prefix }: Trial): Promise<Themis> {
   return again;
 }
 
+/**
+ * Resolves after a scan for unfinished sagas, which has called the steps of the sagas that it took
+ * over. A call with the id of an ended saga waits for such a scan.
+ */
+async function scanned(db: Themis, prefix: string): Promise<void> {
+  const run = saga(db, `${prefix} scan`, {});
+  await run();
+  await run();
+}
+
 const afterKill: Check = async (trial) => {
   const {
     prefix,
@@ -63,17 +73,22 @@ const afterKill: Check = async (trial) => {
   } = trial;
   const spawnedMs = performance.now();
   const { db, lines } = await runChild(trial, 'saga', 1);
-  const openedMs = performance.now();
+  let isResumed = false;
   const second: Step['run'] = async ({ key, transaction }) => {
+    isResumed = true;
     await transaction((tx) => tx.update(a, (calls = '') => `${calls}|`));
     return key;
   };
   const run = saga(db, prefix, { name: 'first', run: fail }, { name: 'second', run: second });
+  const isAtOnce = trial.meant('Saga of a process that died goes on') === 'at once';
+  if (isAtOnce) {
+    await scanned(db, prefix);
+    assert.ok(isResumed, 'it is not left to be abandoned');
+  }
   await until('it ends unasked', async () => (await db.sagas.get(prefix))?.state === 'completed');
-  // Each bound is measured so that a slow start of the child or of the handle cannot break it.
-  if (trial.meant('Saga of a process that died goes on') === 'at once')
-    assert.ok(performance.now() - openedMs < abandonedMs, 'it is not left to be abandoned');
-  else assert.ok(performance.now() - spawnedMs >= abandonedMs, 'it is left to its owner at first');
+  // A lower bound, which a slow host cannot break.
+  const hasWaited = performance.now() - spawnedMs >= abandonedMs;
+  if (!isAtOnce) assert.ok(hasWaited, 'it is left to its owner at first');
   assert.equal([await run(), await db.get(a)], [{ first: 'by the child', second: lines[0] }, '|']);
 };
 
@@ -358,9 +373,11 @@ export const sagas: Topic = {
 
   'a saga that a close interrupts goes on at once': alone(async (trial) => {
     const db = await interrupt(trial);
-    const startMs = performance.now();
-    assert.equal(await saga(db, trial.prefix, {})(), { s0: 0 });
-    assert.ok(performance.now() - startMs < abandonedMs, 'it is not left to be abandoned');
+    let calls = 0;
+    const run = saga(db, trial.prefix, { run: () => calls++ });
+    await scanned(db, trial.prefix);
+    assert.is(calls, 1, 'it is not left to be abandoned');
+    assert.equal(await run(), { s0: 0 });
   }),
 
   'a saga whose steps changed is parked until it is resumed with the old ones': alone(
