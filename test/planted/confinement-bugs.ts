@@ -79,6 +79,14 @@ export const confinementBugs: readonly PlantedBug[] = [
     expects: 'a large value is named by one write only',
   },
   {
+    name: 'a part is accepted although its last write will be refused',
+    file: 'src/store/core/store-shard.js',
+    find: `checkPartLimits(operations);`,
+    replace: ``,
+    test,
+    expects: 'a part whose last write would exceed a limit',
+  },
+  {
     name: 'a confined client reads any large value',
     file: calls,
     find: `key === undefined || !mayRead(confinement, key)`,

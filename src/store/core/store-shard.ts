@@ -34,6 +34,7 @@ import {
 import { WaitingCursor } from '../scans/index.js';
 import type { ValueWriter } from '../values/index.js';
 import type { ChangeFeed } from '../watch/index.js';
+import { checkPartLimits } from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
 import type { Committer } from './committer.js';
 import type { EngineMetrics } from './metrics/metric-catalog.js';
@@ -106,7 +107,8 @@ export class StoreShard implements TransactionShard {
         write: (operations, check) => committer.writeChecked(operations, check),
         hasRoom: (operations) => committer.hasRoomAhead(operations),
         checkOwned: parts.checkOwned,
-        checkRoom: (operations) => {
+        checkPart: (operations) => {
+          checkPartLimits(operations);
           if (operations.some(({ type }) => type !== 'del')) log.checkGrowth?.();
           else log.checkDeletes?.();
         },

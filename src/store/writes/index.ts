@@ -27,6 +27,7 @@ export {
   checkedBytes,
   checkKey,
   checkOperationCount,
+  checkPartLimits,
   checkPieceBytes,
   checkValueBytes,
   copyOf,

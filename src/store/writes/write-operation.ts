@@ -37,9 +37,22 @@ export function checkOperationCount(operations: readonly WriteOperation[]): void
   const surplus = operations.length - limits.batchOperationsMax;
   // The last write of a transaction also changes its record, and must never be refused.
   if (surplus > 1 || (surplus === 1 && !operations.some(({ key }) => staysWithShard(key)))) {
-    const message = `A batch of ${operations.length} operations exceeds the limit of ${limits.batchOperationsMax}; split it.`;
-    throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
+    throw tooManyOperations(operations);
   }
+}
+
+/**
+ * For one shard's part of a transaction: the limits of `checkedBytes` for its last write.
+ * The part's record contains its operations, so the record's own write checks their bytes.
+ */
+export function checkPartLimits(operations: readonly WriteOperation[]): void {
+  if (operations.length > limits.batchOperationsMax) throw tooManyOperations(operations);
+  for (const { key } of operations) checkKey(key);
+}
+
+function tooManyOperations({ length }: readonly WriteOperation[]): ThemisError {
+  const message = `A batch of ${length} operations exceeds the limit of ${limits.batchOperationsMax}; split it.`;
+  return new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
 }
 
 /** Bytes of the command; throws when it exceeds a limit. */

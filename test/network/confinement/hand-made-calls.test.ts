@@ -21,6 +21,7 @@ import { directoryKey } from '../../../src/protocols/metadata/index.js';
 import { type ProtocolName, receiptKey } from '../../../src/protocols/transaction/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import { noListener } from '../../../src/runtime/io/index.js';
 import { BlobReference } from '../../../src/storage/state/index.js';
 import { commitsOf } from '../../../src/store/watch/index.js';
@@ -256,6 +257,36 @@ for (const who of ['admin', 'shop'] as const) {
     assert.equal(await admin.keys({ gte: key, lte: `${key}~` }).all(), []);
   });
 }
+
+test('a part whose last write would exceed a limit is refused before the commit', async () => {
+  const keyAt = (shard: number, suffix = '') => {
+    const tags = Array.from({ length: 64 }, (_, at) => `!shop!{limit${at}}`);
+    return (
+      must(
+        tags.find((tag) => cluster.shardOf(tag) === shard),
+        'a tag fits',
+      ) + suffix
+    );
+  };
+  const partOf = (shard: number, operations: ReturnType<typeof put>[]) => {
+    return { shard, reads: { keys: [], ranges: [], tracked: null }, operations, ticket: null };
+  };
+  const [tag, length] = [keyAt(2), limits.batchOperationsMax + 1];
+  const beyond = {
+    THEMIS_KEY_TOO_LARGE: [put(keyAt(2, 'k'.repeat(limits.keyBytesMax)))],
+    THEMIS_BATCH_TOO_LARGE: Array.from({ length }, (_, at) => put(tag + at)),
+  };
+  const caller = await cluster.atLeader('shop', 1);
+  for (const [code, operations] of Object.entries(beyond)) {
+    for (const protocol of ['two-phase', 'percolator', 'three-phase'] as const) {
+      const parts = [partOf(1, [put(keyAt(1))]), partOf(2, operations)];
+      const name = `${ownerOf('shop')}${protocol}-${operations.length}`;
+      const refusal = await caller.call(methods.commit, { name, protocol, parts }).catch((e) => e);
+      assert.is(codeOf(refusal), code, protocol);
+    }
+  }
+  assert.equal(await admin.keys({ prefix: '!shop!{limit' }).all(), []);
+});
 
 async function stage(caller: Caller, value: Buffer): Promise<Buffer> {
   const number = caller.newResource();

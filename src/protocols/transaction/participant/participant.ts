@@ -63,8 +63,11 @@ import type { TransactionPeer } from './shard-commits.js';
 
 export interface ParticipantDeps extends TickWritesDeps {
   readonly locks: KeyLocks;
-  /** Throws THEMIS_DISK_FULL. Once a part is accepted, its records are written on a full disk. */
-  readonly checkRoom?: (operations: readonly CommandOperation[]) => void;
+  /**
+   * Throws for operations beyond a limit, and THEMIS_DISK_FULL. Once a part is accepted, nothing
+   * may refuse its end write: the transaction could be committed, and keep its locks for ever.
+   */
+  readonly checkPart?: (operations: readonly CommandOperation[]) => void;
   /** Throws for a key of another shard. */
   readonly checkOwned?: (operations: readonly CommandOperation[]) => void;
   /** Log index of the next write. */
@@ -246,7 +249,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   /** Locks keys in memory only. Throws THEMIS_TRANSACTION_CONFLICT. */
   lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
-    this.#deps.checkRoom?.(operations);
+    this.#deps.checkPart?.(operations);
     this.#deps.checkOwned?.(operations);
     let lock = this.#take(transaction, keys);
     if (lock === null) {
@@ -266,7 +269,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     check: () => void,
   ): Promise<void> {
     const { nowMs, meter } = this.#deps;
-    this.#deps.checkRoom?.(operations);
+    this.#deps.checkPart?.(operations);
     const startMs = nowMs();
     const value = encodeRecord({ kind: 'prepared', home, reads: keys.reads, operations });
     await this.#writes.add({
