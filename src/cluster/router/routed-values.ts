@@ -43,8 +43,10 @@ export class RoutedValues implements BlobSink {
   async openWriteStream(key: Uint8Array): Promise<ValueStream> {
     const leader = this.#leaderOf(key);
     return new SentStream({
-      stage: (chunks, begun) =>
-        leader.callToEnd((service) => this.#stage(service, key, chunks, begun)),
+      stage: (chunks, begun) => {
+        const work = (service: ShardService) => this.#stage(service, key, chunks, begun);
+        return leader.callToEnd(work, () => chunks.bytes);
+      },
       abandon: (draft) => this.settle(draft, 'abandoned'),
     });
   }

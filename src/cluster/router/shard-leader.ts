@@ -223,8 +223,14 @@ export class ShardLeader {
     return this.#awaited({ service, answer, isPoll: true });
   }
 
-  /** `call` for work that is repeated only after it has failed, however silent its node is. */
-  async callToEnd<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
+  /**
+   * `call` for work that is repeated only after it has failed, however silent its node is. Long
+   * work gives `progress`: after an attempt that has changed it, the time for retries starts again.
+   */
+  async callToEnd<T>(
+    work: (service: ShardService) => Promise<T>,
+    progress?: () => number,
+  ): Promise<T> {
     this.asked();
     try {
       const known = this.#leader;
@@ -236,7 +242,7 @@ export class ShardLeader {
           this.countRetries('read');
         }
       }
-      return await this.#callNext(work);
+      return await this.#callNext(work, progress);
     } finally {
       this.answered();
     }
@@ -311,16 +317,25 @@ export class ShardLeader {
     }
   }
 
-  async #callNext<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
-    const deadline = new RunDeadline(this.#deps.timers, this.#deps.leaderWaitMs);
+  async #callNext<T>(
+    work: (service: ShardService) => Promise<T>,
+    progress?: () => number,
+  ): Promise<T> {
+    const { timers, leaderWaitMs } = this.#deps;
+    let deadline = new RunDeadline(timers, leaderWaitMs);
     try {
       for (let failures = 1; ; failures++) {
-        const service = this.#leader ?? (await this.#found(this.#deps.leaderWaitMs));
+        const service = this.#leader ?? (await this.#found(leaderWaitMs));
+        const before = progress?.();
         try {
           return await work(service);
         } catch (error) {
           if (!this.isLost(service, error)) throw error;
           if (this.#isClosed) throw closingError();
+          if (progress?.() !== before) {
+            deadline.cancel();
+            deadline = new RunDeadline(timers, leaderWaitMs);
+          }
           if (deadline.isPassed) throw this.#unavailable(error);
           this.countRetries('read');
           await this.backOff(failures, error);

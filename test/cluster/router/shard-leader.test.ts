@@ -1,6 +1,7 @@
 /** The way to a shard: finds the node that leads, goes on at the next one, and gives up in time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { RoutedValues } from '../../../src/cluster/router/routed-values.js';
 import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { leaderWaitMs, PlayedNodes } from './played-nodes.js';
 
@@ -40,6 +41,38 @@ test('a call waits for a leader, and not for ever', async () => {
   await nodes.pass(50);
   assert.equal(answers, ['THEMIS_UNAVAILABLE', '1']);
 });
+
+for (const isFed of [true, false]) {
+  const title = isFed ? 'outlasts losses of leaders far apart' : 'fails if no node takes any bytes';
+  test(`an upload ${title}`, async () => {
+    const nodes = new PlayedNodes();
+    let lose = (): void => undefined;
+    const stage = (chunks: AsyncIterable<Uint8Array>) => {
+      return new Promise((resolve, reject) => {
+        lose = () => reject(new ThemisError('THEMIS_UNAVAILABLE', 'lost'));
+        const taken = async () => {
+          for await (const _ of chunks);
+          return Buffer.alloc(128);
+        };
+        taken().then(resolve, reject);
+      });
+    };
+    for (const service of nodes.services) Object.assign(service, { values: { stage } });
+    const values = new RoutedValues(
+      () => nodes.route,
+      () => undefined,
+    );
+    const stream = await values.openWriteStream(Buffer.from('k'));
+    for (let loss = 0; loss < 3; loss++) {
+      await nodes.pass(leaderWaitMs);
+      if (isFed) await stream.write(Buffer.from('chunk'));
+      lose();
+    }
+    await nodes.pass(leaderWaitMs);
+    const outcome = await stream.finish().then((value) => 'manifest' in value, codeOf);
+    assert.is(outcome, isFed || 'THEMIS_UNAVAILABLE');
+  });
+}
 
 test('a call without a leader says why nodes did not answer', async () => {
   const nodes = new PlayedNodes();
