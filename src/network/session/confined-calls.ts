@@ -139,7 +139,7 @@ export class ConfinedCalls {
   /** A client may go on with a value that it has staged, and read a value whose key is inside. */
   values(plain: ServedValues): ServedValues {
     const [confinement, owners] = [this.#confinement, this.#owners];
-    const refusal = () => confinement.refusal('this large value');
+    const refusal = () => confinement.refusal('this large value', 'Read its key again');
     const requireOwn = async (manifest: Uint8Array): Promise<void> => {
       if (!(await owners.verify(this.#valueClaim(manifest)))) throw refusal();
     };
@@ -150,8 +150,10 @@ export class ConfinedCalls {
           if (!(await owners.namings.renew(begun))) throw this.#namedTwice();
         }
         const manifest = await plain.stage(chunks, begun);
+        // The write may go to the next leader, which must find both records.
         const created = begun === undefined ? owners.namings.create(manifest) : null;
-        await Promise.all([created, owners.record(this.#valueClaim(manifest))]);
+        const recorded = owners.recordDurably(this.#valueClaim(manifest));
+        await Promise.all([created, recorded]).catch(unstaged);
         return manifest;
       },
       keep: async (manifests) => {
@@ -425,6 +427,13 @@ export class ConfinedCalls {
   #valueClaim(manifest: Uint8Array): OwnerClaim {
     return claimOf(this.#confinement.owner, 'value', manifest);
   }
+}
+
+/** No key names a value that is being staged, so its client may send it again. */
+function unstaged(error: unknown): never {
+  if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
+  const message = 'The owner of a large value could not be recorded. Nothing was written; retry.';
+  throw new ThemisError('THEMIS_UNAVAILABLE', message, error);
 }
 
 function isLeaseListing({ gte, gt, lte, lt }: KeyRange): boolean {

@@ -59,15 +59,22 @@ export class ConfinedOwners {
     this.namings = new ValueNamings(deps);
   }
 
-  /** Never rejects: without its record, a claim holds at this node only. */
-  async record(claim: OwnerClaim): Promise<void> {
-    const { clock, timers, store } = this.#deps;
+  /** Resolves when every node can verify the claim. */
+  async recordDurably(claim: OwnerClaim): Promise<void> {
+    const { clock, store } = this.#deps;
     this.#claims.delete(claim);
     evictOldest(this.#claims.set(claim, clock.monotonicMs()), cachedMax);
     const expiresMs = Math.floor(clock.wallMs()) + recordMs;
-    const put = { type: 'put', key: keyOf(claim), value: new Uint8Array(0), expiresMs } as const;
-    const write = async () => store().write([put]);
-    await within(timers, recordWaitMs, write().catch(harmless('another node denies the claim')));
+    await store().write([{ type: 'put', key: keyOf(claim), value: new Uint8Array(0), expiresMs }]);
+  }
+
+  /**
+   * For a renewal, or a session, which its client can replace. Never rejects: without its record, a
+   * claim holds at this node only.
+   */
+  async record(claim: OwnerClaim): Promise<void> {
+    const recorded = this.recordDurably(claim).catch(harmless('another node denies the claim'));
+    await within(this.#deps.timers, recordWaitMs, recorded);
   }
 
   /** False may mean that only another node has seen the claim: `verify` finds out. */
