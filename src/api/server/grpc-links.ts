@@ -2,7 +2,12 @@
 
 import type { NodeHandlers, NodeLinks } from '../../cluster/member/index.js';
 import type { CallFailure } from '../../network/frames/index.js';
-import { ClientShares, type ResourceBounds, within } from '../../network/resilience/index.js';
+import {
+  ClientShares,
+  type LoopTiming,
+  type ResourceBounds,
+  within,
+} from '../../network/resilience/index.js';
 import {
   auditing,
   callMetrics,
@@ -38,14 +43,12 @@ import type { NodeAddresses, NodeStart } from '../../protocols/metadata/index.js
 import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
-import {
-  type BackgroundFiles,
-  type ConnectionBounds,
-  type FramePort,
-  loopBusyMs,
-  type Network,
-  type ServeBytes,
-  type Timing,
+import type {
+  BackgroundFiles,
+  ConnectionBounds,
+  FramePort,
+  Network,
+  ServeBytes,
 } from '../../runtime/io/index.js';
 import { isGivenUp, type KindNumber, kinds } from '../../runtime/slo/index.js';
 import { type Counter, MetricsArena } from '../../runtime/telemetry/index.js';
@@ -55,7 +58,7 @@ import type { NodeAdminDeps } from './node-admin.js';
 import { dataHandlers } from './sharding-handlers.js';
 import { transactionHandlers } from './transaction-handlers.js';
 
-export interface GrpcLinksOptions extends Timing {
+export interface GrpcLinksOptions extends LoopTiming {
   /** Where administrative calls are logged. */
   readonly auditPath: string;
   /** Null: plaintext. */
@@ -104,8 +107,7 @@ export class GrpcLinks implements NodeLinks {
   private constructor(options: GrpcLinksOptions, certificates: CertificateFolder | null) {
     const { timers, clock, files, auditPath, dial, bounds, resourceBounds } = options;
     const connections = within(bounds?.rpcClients ?? limits.rpcConnectionsMax);
-    const time = { clock, timers, busyMs: loopBusyMs };
-    this.shares = new ClientShares(time, { connections, ...resourceBounds });
+    this.shares = new ClientShares(options, { connections, ...resourceBounds });
     const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
     this.#options = options;
     this.#certificates = certificates;

@@ -18,6 +18,7 @@ import {
   connectionBounds,
   type HttpApi,
   keepProcessAlive,
+  loopBusyMs,
   loopWorkMeter,
   nodeClock,
   nodeJsonCalls,
@@ -66,6 +67,7 @@ export async function startWithSockets(
   const links = await GrpcLinks.open({
     auditPath,
     bounds: connectionBounds(),
+    busyMs: loopBusyMs,
     certificates,
     callFailed,
     clock,

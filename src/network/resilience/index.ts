@@ -31,3 +31,4 @@ export { LatencyWindow } from './latency-window.js';
 export { type LoadLimit, LoadShare, type SharedLoad, SilenceWatch } from './load-limit.js';
 export { PeerCalls, type PeerChoice } from './peer-calls.js';
 export { type ResourceBounds, within } from './shared-resources.js';
+export type { LoopTiming } from './write-rests.js';

@@ -4,7 +4,7 @@ import { GrpcLinks, type GrpcLinksOptions } from '../../../src/api/server/grpc-l
 import { type RunningNode, startNodeOn } from '../../../src/cluster/member/index.js';
 import { nodeMachine } from '../../../src/cluster/replica/index.js';
 import { EventLog } from '../../../src/runtime/events/index.js';
-import { backgroundFilesOver, nodeRuntime } from '../../../src/runtime/io/index.js';
+import { backgroundFilesOver, loopBusyMs, nodeRuntime } from '../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { TestFolder } from '../../network/security/certificates.js';
 import { freeAddresses } from './free-ports.js';
@@ -22,6 +22,7 @@ export async function withLinkedNode(
   const links = await GrpcLinks.open({
     ...runtime,
     auditPath: '/certs/audit',
+    busyMs: loopBusyMs,
     certificates,
     callFailed: () => undefined,
     files: backgroundFilesOver(new TestFolder().files),

@@ -213,6 +213,8 @@ export class SimMachine {
     const machine = this.#machineOf(running);
     const links = await GrpcLinks.open({
       auditPath: `${location}-audit`,
+      // Busy enough for a long write to rest.
+      busyMs: () => clock.monotonicMs() / 4,
       certificates: null,
       callFailed: () => undefined,
       clock,
