@@ -1,7 +1,7 @@
 /** Large values while nodes leave the cluster, and are lost. */
 // long: each case founds a cluster and waits for its repairs
 // real-time: it deletes real volumes and devices under their threads
-import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -95,9 +95,16 @@ for (const [name, lose] of Object.entries(losses)) {
         const client = await clientOf(world);
         const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film ${at}`));
         for (const key of keys) await client.put(key, value.subarray(0, 2 * MiB));
-        await client.blobs.repair({ kind: 'survey' }, () => undefined);
         const leader = must(first.status().groups[1]?.leader, 'the shard was written to');
-        await lose(world, role === 'leader' ? leader : (leader % 3) + 1);
+        const victim = role === 'leader' ? leader : (leader % 3) + 1;
+        // A value lies on two of the nodes, and a slow node may get none.
+        await until('a fragment at the node', async () => {
+          if (existsSync(join(world.folder(victim), 'device-0'))) return true;
+          await client.put(must(keys[0], 'there are keys'), value.subarray(0, 2 * MiB));
+          return false;
+        });
+        await client.blobs.repair({ kind: 'survey' }, () => undefined);
+        await lose(world, victim);
         for (const key of keys) {
           await until('the repair', async () => (await client.stat(key))?.large?.present === 2);
         }

@@ -143,8 +143,8 @@ test('a configuration file is one JSON object', () => {
     ['marked.json', '\ufeff{"limit": 5}\r\n', null],
     ['javascript.json', '{"limit": 5, // why\n}', /a comment is a key/],
     ['broken.json', '{"limit": ', /broken\.json cannot be read as a JSON file/],
-    ['list.json', '[1]', /list\.json must keepAlive one JSON object/],
-    ['null.json', 'null', /null\.json must keepAlive one JSON object/],
+    ['list.json', '[1]', /list\.json must hold one JSON object/],
+    ['null.json', 'null', /null\.json must hold one JSON object/],
   ];
   const read = (name: string) => readSettingsFile(machine.files, `/work/${name}`);
   for (const [name, text, expected] of cases) {
