@@ -143,9 +143,9 @@ export const ycsb: Table = {
     ['A: 50 % reads, 50 % updates', rate, 'ycsb/a'],
     ['B: 95 % reads, 5 % updates', rate, 'ycsb/b'],
     ['C: reads only', rate, 'ycsb/c'],
-    ['D: 95 % reads of the latest, 5 % inserts', rate, 'ycsb/d'],
+    ['D: 95 % recent reads, 5 % inserts', rate, 'ycsb/d'],
     ['E: 95 % short scans, 5 % inserts', rate, 'ycsb/e'],
-    ['F: 50 % reads, 50 % read-modify-writes', rate, 'ycsb/f'],
+    ['F: reads and read-modify-writes', rate, 'ycsb/f'],
   ).map((figure) => ({ ...figure, without: 'SQLite' })),
 };
 

@@ -69,9 +69,10 @@ export function writeFiles(root: string, results: Results): void {
   for (const [file, text] of filesOf(root, results)) fs.writeFileSync(path.join(root, file), text);
 }
 
-/** Where the sections differ, each text names its own. */
+/** Where the sections differ, each text names its own. For long sections, see `origin`. */
 function runLines(results: Results): string[] {
-  const all = Object.entries(results);
+  const isLong = (name: string) => longSections.some((one) => one === name);
+  const all = Object.entries(results).filter(([name]) => !isLong(name));
   const described = (part: 'machine' | 'run' | 'method'): string => {
     const texts = [...new Set(all.map(([, result]) => result[part]))];
     if (texts.length === 1) return texts.join();

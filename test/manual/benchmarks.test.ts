@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { emptyResult, rowsOf, sampleOfRate } from '../../bench/harness/index.js';
-import { cellsOf, type Figure, tables } from '../../bench/manual/figures.js';
+import { cellsOf, tables } from '../../bench/manual/figures.js';
 import { filesOf, readResults, tablePages } from '../../bench/manual/pages.js';
 import { plotOf, rateCellsOf, rateLines } from '../../bench/manual/rates.js';
 import { lineOf } from '../../bench/manual/results.js';
@@ -24,17 +24,11 @@ test('pages and chart are written from the stored results', () => {
   }
 });
 
-/** The run of 0.4.0 on Node.js 20 lacks these figures. Every later run must have them. */
-function isNewerThanRun({ section, workload }: Figure): boolean {
-  const isOldRun = /Node\.js 20\./.test(results.reads?.machine ?? '');
-  return isOldRun && (section === 'ycsb' || section === 'lone' || workload === 'large/scan-10');
-}
-
 test('every figure is stored and shown, and each table is from one machine', () => {
   for (const { name, columns, figures } of tables) {
     assert.match(tablePages.map((page) => pages.get(page)).join(), `<!-- bench:${name} -->`);
     const [subject = ''] = Object.keys(columns);
-    for (const figure of figures.filter((one) => !isNewerThanRun(one))) {
+    for (const figure of figures) {
       assert.ok(subject in lineOf(results, figure), figure.title);
     }
     assert.is(new Set(figures.map(({ section }) => results[section]?.machine)).size, 1, name);
