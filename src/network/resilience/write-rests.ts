@@ -36,7 +36,7 @@ export class WriteRests {
     if (this.#othersCalls() === began.calls) return answer;
     const fromMs = Math.max(began.busyMs, this.#chargedMs);
     this.#chargedMs = busyMs();
-    const spanMs = (this.#chargedMs - fromMs) / limits.longWriteLoopShare;
+    const spanMs = (this.#chargedMs - fromMs) * limits.longWriteStretch;
     const nowMs = clock.monotonicMs();
     const endsMs = Math.max(began.atMs, this.#endsMs) + spanMs;
     this.#endsMs = Math.min(endsMs, nowMs + limits.longWriteRestMsMax);

@@ -26,8 +26,8 @@ export const sliceBytes = 128 * KiB;
 export const sliceCalls = 256;
 /** After a wait of at least this for a turn, slices run for half of it without another turn. */
 export const sliceBusyMs = 1;
-/** The share of the event loop for one client's long writes, beside the short calls of others. */
-export const longWriteLoopShare = 0.2;
+/** Beside short calls of others, a long write and its rest last this many times its loop time. */
+export const longWriteStretch = 5;
 /** Longest delay of the answer to a long write. */
 export const longWriteRestMsMax = 500;
 /** Beside other clients, a commit runs in waves of this weight, or of one shard. */

@@ -123,8 +123,8 @@ interface RestCase {
 
 const longBytes = limits.sliceBytes + 1;
 const restCases: Record<string, RestCase> = {
-  'beside a short call': { answeredMs: 10 / limits.longWriteLoopShare },
-  'with others in flight': { writes: 3, answeredMs: 10 / limits.longWriteLoopShare },
+  'beside a short call': { answeredMs: 10 * limits.longWriteStretch },
+  'with others in flight': { writes: 3, answeredMs: 10 * limits.longWriteStretch },
   'at most for the limit': { workedMs: 1e6, answeredMs: 20 + limits.longWriteRestMsMax },
   'not if it mostly waited': { workedMs: 1, answeredMs: 20 },
   'not if it is short': { bytes: limits.sliceBytes, answeredMs: 20 },
