@@ -29,6 +29,10 @@ async function measure(operation: Operation, times: number, run: (turn: number) 
 const opened: { close(): Promise<void> }[] = [];
 await measure('open', 1, async () => opened.push(await open(directory)));
 await opened[0]?.close();
+// A close does not wait for the gauge that measures the folder, whose calls would count below.
+while (process.getActiveResourcesInfo().some((kind) => kind.startsWith('FSReq'))) {
+  await new Promise(setImmediate);
+}
 
 // The rest runs below the public API, where no audit reads in the background.
 const store = await deps.stores.open(statePath);
