@@ -46,4 +46,12 @@ export const shareBugs: readonly PlantedBug[] = [
     test: 'test/network/resilience/client-shares.test.js',
     expects: 'a long write rests: not for its own calls',
   },
+  {
+    name: "a session's long write takes no rest",
+    file: 'src/network/session/node-load.js',
+    find: `share.write(bytes, `,
+    replace: `share.write(0, `,
+    test: 'test/network/session/node-load.test.js',
+    expects: "a session's long write rests beside another session's read",
+  },
 ];

@@ -1,11 +1,13 @@
 /** Clients of a shard that answers ten writes a millisecond, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { Resources } from '../../../src/network/frames/index.js';
 import { CallPolicy, ClientShares } from '../../../src/network/resilience/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
-import { NodeLoad } from '../../../src/network/session/node-load.js';
+import { NodeLoad, SessionAdmission } from '../../../src/network/session/node-load.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
@@ -90,6 +92,29 @@ test('it refuses no bursts that arrive slowly', async () => {
 
 test('it refuses no calls to the metadata shard', async () => {
   assert.is((await world(500)(1_500, 3 * capacity, 0)).refused, 0);
+});
+
+test("a session's long write rests beside another session's read", async () => {
+  const time = new VirtualTime();
+  const shares = new ClientShares(time);
+  const sessionOf = (client: string) => {
+    const session = new SessionAdmission(undefined, shares, new Resources(), () => true);
+    session.limitAs(client);
+    return session;
+  };
+  const beganMs = time.clock.monotonicMs();
+  const long = bodyReader(Buffer.alloc(limits.sliceBytes + 1, 1));
+  const written = sessionOf('heavy').begin(methods.writeInSession.number, long, () =>
+    time.after(20),
+  );
+  await sessionOf('light').begin(
+    methods.get.number,
+    bodyReader(Buffer.of(1)),
+    async () => undefined,
+  );
+  time.workedMs += 10;
+  await time.until<unknown>(written);
+  assert.is(time.clock.monotonicMs() - beganMs, 10 * limits.longWriteStretch);
 });
 
 test.run();
