@@ -136,7 +136,7 @@ export class Plantation {
   async #search(bug: PlantedBug): Promise<Verdict> {
     const { test, expects } = bug;
     const filter = bug.filter === undefined ? [] : [bug.filter];
-    const narrowing = bug.filter === undefined ? [this.#onlyExpected(bug)] : [];
+    const narrowing = bug.filter === undefined ? this.#onlyExpected(bug) : [];
     let problem = `it survived ${test}`;
     for (let seed = 0; seed < testSeedsMax; seed++) {
       const run = await this.runWith([bug, ...narrowing], test, filter, seed);
@@ -153,10 +153,12 @@ export class Plantation {
   }
 
   /** The other tests of a file can take minutes, and decide nothing. */
-  #onlyExpected({ test, expects }: PlantedBug): Edit {
+  #onlyExpected({ test, expects }: PlantedBug): Edit[] {
     const url = new URL('./expected-test.js', import.meta.url);
     url.searchParams.set('name', expects);
-    return { file: test, find: "from 'uvu'", replace: `from ${JSON.stringify(url)}` };
+    const edit = { find: "from 'uvu'", replace: `from ${JSON.stringify(url)}` };
+    // `testIf` and `testAddon` register their tests from a file of their own.
+    return [test, 'test/runner/skip.js'].map((file) => ({ file, ...edit }));
   }
 
   #run(script: string, scriptArguments: readonly string[], seed: number): Promise<ScriptRun> {

@@ -234,9 +234,10 @@ const kills: readonly KillShape[] = [
 
 for (const slowDisks of [false, true]) {
   const disks = slowDisks ? 'disks are slow' : 'disks are quick';
-  const [whole, all] = perform({ ...nothing, slowDisks });
+  const undisturbed = () => perform({ ...nothing, slowDisks });
 
   test(`${disks}: the history does all that it is about when nothing is killed`, () => {
+    const [whole, all] = undisturbed();
     assert.ok(all > 100, `${all} steps`);
     assertSame(whole, 'undisturbed');
     const voters = votersOf(whole.world.replica(1).membership).map(({ node }) => node);
@@ -251,6 +252,7 @@ for (const slowDisks of [false, true]) {
     const lost = synced ? 'nothing lost' : 'unsynced records lost';
     const later = down.length === 0 ? 'all back at once' : `${down.join(' and ')} back at the end`;
     test(`${disks}: ${nodes.join(' and ')} killed at every step, ${lost}, ${later}`, () => {
+      const [, all] = undisturbed();
       for (let at = 0; at < all; at++) {
         const [history] = perform({ at, nodes, synced, slowDisks, down });
         assertSame(history, `at step ${at}`);

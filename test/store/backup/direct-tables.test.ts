@@ -116,6 +116,8 @@ test('each kind of entry replaces each other kind in the next backup', async () 
   // The state escapes keys that begin with FE or FF.
   const starts = ['00', '61', 'fe', 'ff', 'ff'.repeat(15)];
   const [backup, restored] = [folder(), folder()];
+  // Without these, the update would outgrow the backup, and a fresh copy would replace it.
+  for (let i = 10; i < 74; i++) await db.put(`70${i}`, 'unchanged'.padEnd(largeBytes));
   for (const round of ['first', 'second']) {
     for (const [i, first] of kinds.entries()) {
       for (const [j, second] of kinds.entries()) {
