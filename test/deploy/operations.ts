@@ -137,6 +137,8 @@ function blockers(): string[] {
 /** Node 3 misses log that the others then delete, so it needs a copy. */
 async function blockCopies(): Promise<void> {
   const { endpoints, certificates } = site.demo;
+  // By default they would keep all of it for watches.
+  await restartAll('--snapshot-log-bytes', '1MiB');
   await site.stop(3);
   const db = await connect(endpoints, { certificates });
   await inParallel(4_000, 32, () => db.put('overwritten', 'v'.repeat(50_000)));
