@@ -39,7 +39,7 @@ export const metadataCallMs = 2_000;
 /** How long a node checks for an unfinished restore before it leaves that to a new client. */
 export const welcomeMs = 250;
 /** How long a starting node waits for another process with the same identity to exit. */
-export const duplicateNodeWaitMs = 2_000;
+export const duplicateNodeWaitMs = 6_000;
 /** By default a node that is unreachable for longer is lost: its replicas are rebuilt elsewhere. */
 export const nodeLostMs = 15 * 60_000;
 /** Nodes of a cluster in one process. */
@@ -219,4 +219,8 @@ assert(commandBytesMax + batchBytesMax <= messageBytesMax, 'a message holds a co
 assert(messageBytesMax <= transportBytesMax, 'a queue holds a message');
 assert(snapshotChunkBytes * 2 <= messageBytesMax, 'a message holds a part of a snapshot');
 assert(restingTimeoutMs + electionMaxMs < 1_000, 'an idle leader is replaced within a second');
+assert(
+  adaptiveTimeoutMsMax + restingTimeoutMs + gossipMs < duplicateNodeWaitMs,
+  'a restart outlasts the time for which the others still hear the ended process',
+);
 assert(heartbeatMs * 3 <= heartbeatTimeoutMs, 'one lost heartbeat parts nobody');

@@ -65,7 +65,7 @@ test('a copy that waits for its node to end does not go on as that node', async 
     await world.startAll([1, 2, 3]);
     world.copy(2, 'n9');
     await write(world);
-    // It waits for two seconds of its clock, however busy this machine is.
+    // It waits by its own clock, however busy this machine is.
     const clock = new ManualClock();
     const copy = await world.start(9, {}, clock);
     await world.until(() => copy.checks().some(({ why }) => why.includes('another process')));
