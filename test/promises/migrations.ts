@@ -346,6 +346,8 @@ export const migrations: Topic = {
       ({ role }: Person) => role?.toLowerCase(),
       ({ id, ...rest }: Person) => rest.role?.toLowerCase(),
       ({ role }: Person) => role ?? `${Math.random()}`,
+      ({ role }: Person) => role?.toLowerCase() ?? `${Math.random()}`,
+      ({ role }: Person) => (role as string).toLowerCase(),
       ({ id, ...rest }: Person) => rest.role ?? `${Math.random()}`,
       (person: Person) => (structuredClone(person).role ?? 'none').toLowerCase(),
     ];
@@ -370,6 +372,15 @@ export const migrations: Topic = {
     await people.put({ id: 1, cents: 1 });
     await people.put({ id: 1, cents: 2, role: '1,1' });
     assert.is((await people.get([1]))?.role, '1,2');
+  },
+
+  'a computed field may name itself to leave itself out': async ({ db, prefix }) => {
+    const computed = { role: ({ id, role, ...rest }: Person) => Object.values(rest).join() };
+    const people = await openPeople(db, prefix, { computed });
+    await people.put({ id: 1, cents: 1 });
+    await people.update([1], (person) => ({ ...person, cents: 2 }));
+    const later = await openPeople(db, prefix, { computed, migrations: { 1: raise } });
+    assert.equal(await later.get([1]), { id: 1, cents: 3, role: '3' });
   },
 
   'a migration that would miss the values of a computed field is refused': async ({

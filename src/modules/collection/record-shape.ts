@@ -84,7 +84,7 @@ export class RecordShape implements Revisions {
       if (step.kind === 'defaults') record = withDefaults(given, step.defaults);
       else {
         const hidden = this.computed.filter((field) => !Object.hasOwn(added, field));
-        const argument = Object.assign(hiding(hidden, given, readByMigration), added);
+        const argument = Object.assign(hiding(hidden, given, refuseReadByMigration), added);
         record = { ...changed(argument, step.change, number) };
       }
       for (const field of this.computed) {
@@ -117,14 +117,17 @@ export class RecordShape implements Revisions {
     const values = { ...this.#computedValuesIn(checked), ...this.#computedValuesIn(Object(given)) };
     const run = (record: unknown, added: PlainRecord): PlainRecord => {
       const sources = this.withoutComputed(record) as PlainRecord;
-      return this.#computing(sources, values, added, (_, compute) => compute(sources, undefined));
+      return this.#computing(sources, values, added, (_, compute, from) => compute(from));
     };
     const result = run(checked, {});
     refuseMissedReads(values, result, (added) => run(copyOfData(checked), added));
     return result;
   }
 
-  /** Sets the fields in `record`, in their order. A read of one of the replaced `values` throws. */
+  /**
+   * Sets the fields in `record`, in their order. Throws if a function reads one of the replaced
+   * `values` and depends on it: `({ text, ...rest }) => rest` reads `text` only to leave it out.
+   */
   #computing(
     record: Record<string, unknown>,
     values: PlainRecord,
@@ -132,8 +135,23 @@ export class RecordShape implements Revisions {
     run: (field: string, compute: ComputeField, sources: PlainRecord) => unknown,
   ): PlainRecord {
     const hidden = this.computed.filter((field) => ownField(values, field) !== undefined);
-    Object.assign(hiding(hidden, record, readByComputed), added);
-    for (const [field, compute] of this.#computed) record[field] = run(field, compute, record);
+    const read: string[] = [];
+    hiding(hidden, record, (field) => void read.push(field));
+    Object.assign(record, added);
+    for (const [field, compute] of this.#computed) {
+      try {
+        const value = run(field, compute, record);
+        for (const one of read) {
+          const informed = run(field, compute, { ...record, [one]: copyOfData(values[one]) });
+          if (!isDeepStrictEqual(informed, value)) throw readByComputed(one);
+        }
+        record[field] = value;
+      } catch (error) {
+        // The function may have failed for lack of the value.
+        throw read[0] === undefined ? error : readByComputed(read[0]);
+      }
+      read.length = 0;
+    }
     return record;
   }
 }
@@ -193,9 +211,9 @@ export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainR
 }
 
 /** The stored value depends on the releases that a record has skipped, and a migration must not. */
-function readByMigration(field: string): ThemisError {
+function refuseReadByMigration(field: string): never {
   const advice = 'use its sources, or compute a field of another name';
-  return invalid(`${field} is computed only after the last migration; ${advice}`);
+  throw invalid(`${field} is computed only after the last migration; ${advice}`);
 }
 
 function readByComputed(field: string): ThemisError {
@@ -205,18 +223,16 @@ function readByComputed(field: string): ThemisError {
   return new ThemisError('THEMIS_RECORD_INVALID', message, undefined, { fields: [field] });
 }
 
-/** Makes a read of each field throw, until the field is set. */
+/** Makes a read of each field call `onRead`, until the field is set. */
 function hiding(
   fields: readonly string[],
   record: PlainRecord,
-  refusal: (field: string) => ThemisError,
+  onRead: (field: string) => undefined,
 ): PlainRecord {
   for (const field of fields) {
     Object.defineProperty(record, field, {
       configurable: true,
-      get: () => {
-        throw refusal(field);
-      },
+      get: () => onRead(field),
       set: (value) =>
         Object.defineProperty(record, field, { value, enumerable: true, writable: true }),
     });
