@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { Themis } from '../../src/index.js';
 import { steady } from './forms.js';
 import type { Keys } from './keys.js';
-import { chunks, codeOf, failure, large, marked, put, type Topic } from './trial.js';
+import { chunks, codeOf, failure, large, marked, put, type Topic, until } from './trial.js';
 
 /** Reads, writes, scans and transactions, as in `rrw`. Nodes count as the store, unless given. */
 type Row = [call: (db: Themis, keys: Keys) => unknown, embedded: string, nodes?: string];
@@ -92,6 +92,17 @@ export const counted: Topic = {
       await db.transaction(() => Promise.reject(other)).catch(codeOf),
       'THEMIS_UNAVAILABLE',
     );
+    assert.is((await db.slo()).failed_calls, before);
+  }),
+
+  'a signal that ends a sent write is no failure': marked({ forms: steady }, async (trial) => {
+    const { db, keys } = trial;
+    const before = (await db.slo()).failed_calls;
+    const stop = new AbortController();
+    const written = db.put(keys[0], 'v', { signal: stop.signal });
+    stop.abort();
+    assert.is(await written.catch(codeOf), 'THEMIS_OUTCOME_UNKNOWN');
+    await until('the write has gone on', () => db.has(keys[0]));
     assert.is((await db.slo()).failed_calls, before);
   }),
 

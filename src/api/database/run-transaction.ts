@@ -18,7 +18,7 @@ import {
 import { codeOf, invalid, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { kinds, unmeasured } from '../../runtime/slo/index.js';
+import { excuse, kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { KeyEntry, PublicStore } from '../../store/contract/index.js';
 import {
   abortable,
@@ -283,7 +283,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   /** Keeps an error of the callback's own out of the objectives, and returns it. */
   #excused(error: unknown, scope: CallbackScope): unknown {
     const isOwn = error instanceof Error && codeOf(error) !== codeOf(scope.failure);
-    if (isOwn) this.#store.calls?.excuse(error);
+    if (isOwn) excuse(error);
     return error;
   }
 

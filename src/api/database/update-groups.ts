@@ -6,6 +6,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { nameOf } from '../../protocols/transaction/index.js';
 import { codeOf, Deferred } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { excuse } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { type AnyLevel, isOptions, storedKey } from '../level/index.js';
 import type { UpdateOptions } from './entry-methods.js';
@@ -102,7 +103,7 @@ export class UpdateGroups {
     const results = new Map<WaitingUpdate, Promise<unknown>>();
     const change = async (update: WaitingUpdate, value: unknown): Promise<unknown> => {
       const result = (async () => update.context.runInAsyncScope(update.change, null, value))();
-      const settled = result.catch((error: unknown) => this.#store.calls?.excuse(Object(error)));
+      const settled = result.catch((error: unknown) => excuse(Object(error)));
       results.set(update, result);
       const first = await Promise.race([settled, this.#store.pins.nextTurn().then(() => slow)]);
       if (first !== slow) return first;

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import { isRefused } from '../../protocols/transaction/index.js';
 import { harmless, invalid, ThemisError } from '../../runtime/base/index.js';
+import { excuse } from '../../runtime/slo/index.js';
 import type { BeforeSend } from '../../store/contract/index.js';
 
 export interface SignalOptions {
@@ -136,5 +137,7 @@ function abandoned(signal: AbortSignal): ThemisError {
   const message =
     'The signal fired after the write was sent; it may or may not take effect. Read it before ' +
     'you write it again.';
-  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, signal.reason);
+  const error = new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, signal.reason);
+  excuse(error);
+  return error;
 }

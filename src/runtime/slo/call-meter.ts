@@ -45,6 +45,17 @@ const unanswered: ReadonlySet<string | undefined> = new Set([
   'THEMIS_UNAVAILABLE',
 ]);
 
+const excused = new WeakSet<object>();
+
+/** Marks an error as the caller's own, whatever its code: that of a callback, or of a signal. */
+export function excuse(error: object): void {
+  excused.add(error);
+}
+
+export function isExcused(error: unknown): boolean {
+  return excused.has(error as object);
+}
+
 export function isGivenUp(kind: number, error: unknown): boolean {
   const code = codeOf(error);
   // The time of a transaction includes its callback.
@@ -74,7 +85,7 @@ const kindCount = Object.keys(kinds).length;
 /** The result of `begin` for a call that is not timed. */
 export const untimed = -1;
 
-export type CallTimer = Pick<CallMeter, 'begin' | 'end' | 'ended' | 'count' | 'excuse'>;
+export type CallTimer = Pick<CallMeter, 'begin' | 'end' | 'ended' | 'count'>;
 
 /** For calls that another process measures. */
 export const unmeasured: CallTimer = {
@@ -82,7 +93,6 @@ export const unmeasured: CallTimer = {
   end: (_kind, _beganMs, call) => call,
   ended: () => undefined,
   count: (_kind, call) => call,
-  excuse: () => undefined,
 };
 
 export interface CallMeterDeps {
@@ -101,7 +111,6 @@ export class CallMeter {
   readonly #timers: Pick<Timers, 'after'>;
   readonly #background: CallMeterDeps['background'];
   readonly #followsAll: boolean;
-  readonly #excused = new WeakSet<object>();
   /** Cumulative, without the calls in `#skipped`. */
   readonly #tally = new Tally();
   /** By kind: calls since the last timed one, how many to skip, and the calls of the window. */
@@ -192,14 +201,9 @@ export class CallMeter {
 
   /** Counts an error if it is the store's fault. */
   readonly failed = (error: unknown): void => {
-    if (!faults.has(codeOf(error)) || this.#excused.has(error as object)) return;
+    if (!faults.has(codeOf(error)) || isExcused(error)) return;
     this.#tally.add(columns.failedCalls, 1);
   };
-
-  /** Marks an error as the caller's fault, whatever its code. */
-  excuse(error: object): void {
-    this.#excused.add(error);
-  }
 
   countShard(shard: number): void {
     this.#tally.add(shardAt(shard) + shardColumns.calls, 1);

@@ -5,7 +5,7 @@
 import { harmless, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { TimerHandle, Timers } from '../io/index.js';
-import { type CallTimer, isGivenUp, untimed } from './call-meter.js';
+import { type CallTimer, isExcused, isGivenUp, untimed } from './call-meter.js';
 import { callKinds, type KindNumber } from './tally.js';
 
 type SendCounts = (counts: readonly number[]) => Promise<void>;
@@ -15,7 +15,6 @@ export class GivenUpCalls implements CallTimer {
   readonly #reach: () => Promise<SendCounts>;
   readonly #counts = callKinds.map(() => 0);
   readonly #failed = callKinds.map((_, kind) => (error: unknown) => this.#add(kind, error));
-  readonly #excused = new WeakSet<object>();
   #timer: TimerHandle | null = null;
   #isClosed = false;
 
@@ -43,10 +42,6 @@ export class GivenUpCalls implements CallTimer {
     return call;
   }
 
-  excuse(error: object): void {
-    this.#excused.add(error);
-  }
-
   /** Never rejects, and may wait as long as a node is silent. */
   async flush(): Promise<void> {
     if (this.#counts.every((calls) => calls === 0)) return;
@@ -64,7 +59,7 @@ export class GivenUpCalls implements CallTimer {
   }
 
   #add(kind: number, error: unknown): void {
-    if (!isGivenUp(kind, error) || this.#excused.has(error as object)) return;
+    if (!isGivenUp(kind, error) || isExcused(error)) return;
     (this.#counts[kind] as number)++;
     this.#sendLater();
   }

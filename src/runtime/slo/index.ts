@@ -13,6 +13,7 @@ export {
   type CallMeterDeps,
   type CallTimer,
   endsCall,
+  excuse,
   isGivenUp,
   unmeasured,
   untimed,
