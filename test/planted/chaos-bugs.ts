@@ -434,7 +434,7 @@ const scans: readonly ChaosBug[] = [
     find: 'return selection.finish();',
     replace: 'return { ...selection.finish(), offsets: [] };',
     words: 'no-faults',
-    checks: ['scans'],
+    checks: ['scans', 'overwrites'],
   },
 ];
 
