@@ -410,6 +410,7 @@ export class ClusterNode {
   async stop(): Promise<void> {
     const hasRun = this.#replicaNode !== null && this.#failure === null;
     this.#replicaNode?.stop();
+    for (const { replica } of this.hosts) replica?.stopValueRepair();
     void this.#replicaNode?.room?.disk.close();
     this.#cleanup?.close();
     this.#transport?.close();

@@ -113,7 +113,7 @@ export class ShardRepair {
 
   constructor(deps: ShardRepairDeps) {
     this.#deps = deps;
-    this.#events = new RepairEvents(deps.events, deps.shardId);
+    this.#events = new RepairEvents(deps.events, deps.shardId, () => this.#isRunning);
     this.#lookup = new CatalogLookup(deps.catalog);
   }
 
@@ -518,7 +518,7 @@ export class ShardRepair {
       this.#deps.metrics.failures.inc();
     }
     this.note(error, blob);
-    if (isIncomplete && this.#isRunning) this.#events.failed(error);
+    if (isIncomplete) this.#events.failed(error);
     this.#deps.listener.failed?.(error);
     // Cannot spin: each immediate retry requires another change of places.
     if (!this.#isRunning || changes !== this.#placeChanges) {
@@ -541,27 +541,32 @@ const queueFull = new ThemisError(
   'More values lack fragments than the repair queue holds. Repair continues; run it again later.',
 );
 
-/** Records a period in which large values lack fragments: its start, first failure and end. */
+/**
+ * Records a period in which large values lack fragments: its start, first failure and end. A repair
+ * that was stopped warns of nothing, since its places are out of reach as they close.
+ */
 class RepairEvents {
   readonly #events: EventRecorder | undefined;
   readonly #shard: string;
+  readonly #isRunning: () => boolean;
   /** Null while every value is whole. */
   #period: { repaired: number; hasFailed: boolean; readonly named: Set<number> } | null = null;
 
-  constructor(events: EventRecorder | undefined, shard: string) {
+  constructor(events: EventRecorder | undefined, shard: string, isRunning: () => boolean) {
     this.#events = events;
     this.#shard = shard;
+    this.#isRunning = isRunning;
   }
 
   incomplete(): void {
-    if (this.#period !== null) return;
+    if (this.#period !== null || !this.#isRunning()) return;
     this.#period = { repaired: 0, hasFailed: false, named: new Set() };
     const message = `Large values of shard ${this.#shard} lack fragments; their repair begins.`;
     this.#events?.record('warn', 'repair started', message, { shard: Number(this.#shard) });
   }
 
   unreadable(blob: number, key: Uint8Array): void {
-    const named = this.#period?.named;
+    const named = this.#isRunning() ? this.#period?.named : undefined;
     if (named === undefined || named.has(blob) || named.size >= limits.lostKeysNamedMax) return;
     named.add(blob);
     const message = `The value of the key ${quotedKey(key)} cannot be read now: too many of its fragments are damaged or out of reach.`;
@@ -573,7 +578,7 @@ class RepairEvents {
   }
 
   failed({ code, message }: ThemisError): void {
-    if (this.#period === null || this.#period.hasFailed) return;
+    if (this.#period === null || this.#period.hasFailed || !this.#isRunning()) return;
     this.#period.hasFailed = true;
     const level = code === 'THEMIS_BLOB_LOST' ? 'error' : 'warn';
     const text = `A repair in shard ${this.#shard} failed, and is retried: ${message}`;

@@ -147,6 +147,17 @@ test('a value that is deleted during a survey is never reported as lost', async 
   assert.is(repair.report.status, 'HEALTHY');
 });
 
+test('a repair that stops during a survey warns of no fragment out of reach', async () => {
+  const { world, repair, events } = shardOf(1);
+  await idle();
+  world.onLocate = () => {
+    void repair.stop();
+    world.missing = new Set(['1/0', '1/1']);
+  };
+  await repair.survey();
+  assert.equal(events.all, []);
+});
+
 test('damage found during a repair of the value is repaired before a job ends', async () => {
   const { world, repair, run } = shardOf(1);
   await idle();

@@ -419,6 +419,11 @@ export class ShardReplica implements StoreReplica {
     else if (role.kind !== 'leader') this.leadershipLost();
   }
 
+  /** A stopping node reaches no fragments, which its repair would take for a loss. */
+  stopValueRepair(): void {
+    this.#values.upkeep.stop();
+  }
+
   /** Removes uncommitted commands from the ring; their callers retry at the next leader. */
   leadershipLost(): void {
     if (this.#isClosed) return;
