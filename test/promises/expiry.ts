@@ -408,6 +408,20 @@ export const expiry: Topic = {
     assert.is(await db.get(a), undefined);
   },
 
+  'a transaction does not find its own put whose time is over': async ({ db, keys, range }) => {
+    const [a, b, c, d] = keys;
+    await db.put(d, 'old');
+    const seen = await db.transaction(async (tx) => {
+      for (const key of keys) await tx.put(key, '5', { expiresMs: Date.now() - hourMs });
+      const found = [await tx.get(a), await tx.has(d), await tx.keys(range).all()];
+      await tx.put(b, 'absent', { ifAbsent: true });
+      await tx.put(c, 'later');
+      return [...found, await tx.increment(a)];
+    });
+    assert.equal(seen, [undefined, false, [], 1]);
+    assert.equal(await db.getMany([a, b, c, d]), ['1', 'absent', 'later', undefined]);
+  },
+
   'a callback that commits has seen all values of one time, or none': async ({ db, keys }) => {
     for (const protocol of ['two-phase', 'percolator'] as const) {
       const [first, ...others] = keys;

@@ -9,6 +9,8 @@
  * commit all of them or none. So `finish` runs between the callback and the commit: it waits for
  * the pending writes, and throws the first error that any write had.
  *
+ * A put whose time is already over is a delete for the callback's reads, and a put for the commit.
+ *
  * A write may name a lease. `finish` reads the fence of each lease through the attempt, so the
  * commit conflicts if the lease changes its holder. Listeners get their events after the commit.
  */
@@ -85,6 +87,8 @@ export class CallbackWrites {
   #isFinished = false;
   /** The last write of each key, by its name; null until a condition needs it. */
   #written: Map<string, 'put' | 'del'> | null = null;
+  /** The keys whose last write is a put that had expired, by their names; null without any. */
+  #expired: Map<string, TransactionOperation> | null = null;
 
   constructor(attempt: Attempt, clock: Clock, arbitration: LeaseArbitration) {
     this.#attempt = attempt;
@@ -169,7 +173,7 @@ export class CallbackWrites {
    */
   writeAtOnce(level: AnyLevel, type: 'put' | 'del', key: unknown, value?: unknown): boolean {
     if (this.#isFinished || this.#written !== null || !this.isIdle) return false;
-    if (isHooked(level)) return false;
+    if (this.#expired !== null || isHooked(level)) return false;
     try {
       const stored = ownStoredKey(level, key);
       checkUserKey(stored);
@@ -231,6 +235,7 @@ export class CallbackWrites {
     }
     this.#isFinished = true;
     if (this.#failure !== null) throw this.#failure.error;
+    if (this.#expired !== null) this.#attempt.write([...this.#expired.values()], 'stable');
     return this.fences.length === 0 ? result : this.#readFences().then(() => result);
   }
 
@@ -281,11 +286,24 @@ export class CallbackWrites {
     conditions: readonly VersionRead[],
   ): Promise<void> {
     const stored = conditions.filter((condition) => this.#needsStoredVersion(condition));
-    this.#attempt.write(operations);
-    for (const { key, type } of operations) this.#written?.set(nameOf(key), type);
+    const visible = operations.map((operation) => this.#asRead(operation));
+    this.#attempt.write(visible);
+    for (const { key, type } of visible) this.#written?.set(nameOf(key), type);
     if (stored.length === 0) return done;
     const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
     return this.addPending(Promise.all(checks).then(() => undefined));
+  }
+
+  /** An update that keeps the time of a value hides nothing: that value's expiry is a conflict. */
+  #asRead(operation: TransactionOperation): TransactionOperation {
+    const { key } = operation;
+    this.#expired?.delete(nameOf(key));
+    const expiresMs = operation.type === 'put' ? operation.expiresMs : undefined;
+    if (expiresMs === undefined || expiresMs > this.#clock.wallMs()) return operation;
+    if (expiresMs === this.#attempt.expiryOf(key)) return operation;
+    this.#expired ??= new Map();
+    this.#expired.set(nameOf(key), copyOf(operation));
+    return { type: 'del', key };
   }
 
   /**
