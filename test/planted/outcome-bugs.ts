@@ -39,6 +39,6 @@ export const outcomeBugs: readonly PlantedBug[] = [
     find: 'logged.has(call.number)',
     replace: 'false',
     test: 'test/network/session/takeover.test.js',
-    expects: 'an increment whose answer is lost takes effect once',
+    expects: 'an increment whose answer is lost returns its own sum',
   },
 ];

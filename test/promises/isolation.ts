@@ -1,4 +1,5 @@
 /** The isolation of transactions and reads in docs/reference/GUARANTEES.md. */
+import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { steady } from './forms.js';
@@ -446,13 +447,15 @@ export const isolation: Topic = {
       const put = (to: Pick<Transaction, 'put'>) => to.put(key, 'later', { ifVersion });
       // A leader or an owner checks a conditional put by itself, without waiting for this turn.
       const isLocal = ['plain', 'memory'].includes(site.access.kind);
-      waiting = outcome(asAnother(() => (isLocal ? put(db) : db.transaction(put))));
+      const write = () => asAnother(() => (isLocal ? put(db) : db.transaction(put)));
+      // In this tick, a transaction would count as nested.
+      waiting = outcome(setImmediate().then(write));
       // Reads of other keys are the clock: a busy host delays them, too, and the turn does not.
       const reads = [readOften(keys, 2), readOften(spreadKeys(`${key} other`), 10)];
       isEarlier = (await Promise.race(reads)) === 2;
       await all(reads);
     }, patient);
-    await waiting;
+    assert.match(`${await waiting}`, /^(ok|THEMIS_VERSION_CONFLICT)$/);
     // A read in a thread can lose to reads from memory. But one that waits for the turn ends only
     // after its timeout, and then the waiting write causes a third run.
     assert.ok(isEarlier || runs === 2);

@@ -53,17 +53,16 @@ export class TwoApplications {
     const certificates = this.folderOf('node', node(1, 2, 3));
     for (const [at, listen] of peers.entries()) {
       const directory = join(this.#root, `n${at}`);
-      this.nodes.push(
-        await startNode({ directory, listen, peers, certificates, shards: 3, engine }),
-      );
+      // Otherwise the nodes would spread the leaders among them on a busy host.
+      const options = { directory, listen, peers, certificates, engine, leadLast: at > 0 };
+      this.nodes.push(await startNode({ ...options, shards: 3 }));
     }
     await Promise.all(this.nodes.map((one) => one.whenReady()));
-    // Hand-made calls follow no change of leader, so the leaders must have gathered at one node.
+    // Hand-made calls follow no change of leader, so the first node must serve all shards.
     await eventually(async () => {
-      const { groups } = await must(this.nodes[0], 'it runs').health();
-      const leaders = new Set(groups.filter(({ group }) => group > 0).map(({ leader }) => leader));
-      if (leaders.size > 1 || leaders.has(null))
-        throw new Error(`The leaders are ${[...leaders]}.`);
+      const first = await this.caller('admin');
+      const confirms = [0, 1, 2, 3].map((shard) => first.call(methods.confirm, shard));
+      await Promise.all(confirms).finally(() => first.close());
     });
     const caller = await this.atLeader('admin', 0);
     const get = (key: Uint8Array) => caller.call(methods.get, 0, { kind: 'newest' }, key);

@@ -185,8 +185,8 @@ test('a moved snapshot keeps TTLs, large values, and its start for a watch', () 
     restartAll(cluster);
     assert.ok(!(reference instanceof Uint8Array));
     // No node holds the value any more, so their upkeep may delete it at any time.
-    const { read } = ClusterValues.prototype;
-    ClusterValues.prototype.read = () => {
+    const { open } = ClusterValues.prototype;
+    ClusterValues.prototype.open = () => {
       throw new ThemisError('THEMIS_BLOB_LOST', 'It was deleted.');
     };
     try {
@@ -194,7 +194,7 @@ test('a moved snapshot keeps TTLs, large values, and its start for a watch', () 
       const [brief, whole] = cluster.wait(db.getMany(['brief', 'large'], { snapshot }));
       assert.deepEqual([brief, whole === large], ['old', true]);
     } finally {
-      ClusterValues.prototype.read = read;
+      ClusterValues.prototype.open = open;
     }
     const watch = db.watch({ since: snapshot, lt: 'c' })[Symbol.asyncIterator]();
     const [change] = cluster.wait(watch.next()).value?.changes ?? [];
