@@ -10,7 +10,8 @@ const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = Abstract
 export class ThemisSnapshot extends Snapshot {
   /**
    * In a plain store, reads see every write up to this version and none after it. With `replicas`
-   * and `connect` it only numbers the snapshots: give the snapshot itself to `since`.
+   * and `connect` it only numbers the snapshots. To watch from a snapshot, give the snapshot itself
+   * to `since`.
    */
   readonly version: number;
   readonly #store: PublicStore;

@@ -98,7 +98,7 @@ export interface QueueStats {
 export interface FailedJob<Data> {
   /**
    * For a run of a schedule: its id, `@`, and the time when the run was due. If an earlier failure
-   * has the id, `@` and the token follow.
+   * has the id, `@` and a random suffix follow.
    */
   readonly id: string;
   readonly data: Data;
