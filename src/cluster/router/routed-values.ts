@@ -56,7 +56,7 @@ export class RoutedValues implements BlobSink {
     this.#staged.delete(blob);
   }
 
-  /** Continues at another node when one is lost meanwhile. */
+  /** Continues at another node when one is lost or cut off meanwhile. */
   async *read(
     leader: ShardLeader,
     manifest: Uint8Array,
@@ -69,9 +69,9 @@ export class RoutedValues implements BlobSink {
         yield Buffer.from(copy.subarray(at, end));
         return;
       }
-      const { values } = await reached(leader);
+      const service = await reached(leader);
       try {
-        for await (const chunk of values.read(manifest, { start: at, end })) {
+        for await (const chunk of service.values.read(manifest, { start: at, end })) {
           at += chunk.length;
           attempt = 0;
           yield chunk;
@@ -80,7 +80,11 @@ export class RoutedValues implements BlobSink {
       } catch (error) {
         // The reader has moved meanwhile, so the nodes may have deleted the value.
         if (this.#copyOf(manifest) !== undefined) continue;
-        if (!isLost(error) || attempt >= attemptsMax) throw error;
+        if (attempt >= attemptsMax) throw error;
+        // Only a node that still leads can tell a loss: another may be cut off from the fragments.
+        const lacksFragments = isThemisError(error, 'THEMIS_BLOB_LOST');
+        if (lacksFragments && (await reached(leader)) !== service) continue;
+        if (!isLost(error)) throw error;
         await leader.backOff(attempt, error);
       }
     }

@@ -1,0 +1,30 @@
+/** A node that is cut off from the others reaches too few fragments, which is no loss. */
+import assert from 'node:assert/strict';
+import { test } from 'uvu';
+import { MiB, must } from '../../../src/runtime/base/index.js';
+import { DirectedCluster } from './directed-cluster.js';
+
+test('a stream goes on at the next leader when its node is cut off', () => {
+  const script = (cluster: DirectedCluster): void => {
+    const store = must(cluster.client.store, 'it is connected');
+    // Longer than what a client reads ahead.
+    const [key, value] = [Buffer.from('large'), Buffer.alloc(40 * MiB)];
+    cluster.run.random.stream('value').fill(value);
+    cluster.wait(store.put(key, value));
+    const stream = store.getStream(key, {})[Symbol.asyncIterator]();
+    const chunks = [cluster.wait(stream.next()).value as Buffer];
+    const leader = cluster.leaderOf(store.shardOf(key));
+    for (const { address } of cluster.machines.filter((one) => one !== leader)) {
+      cluster.land.cut(leader.address, address);
+      cluster.land.cut(address, leader.address);
+    }
+    for (let next = cluster.wait(stream.next()); !next.done; next = cluster.wait(stream.next())) {
+      chunks.push(next.value);
+    }
+    assert.ok(Buffer.concat(chunks).equals(value));
+  };
+  // With four nodes, a stripe needs the fragments of two.
+  return DirectedCluster.with(1, script, {}, { layout: { nodes: 4 } });
+});
+
+test.run();
