@@ -194,6 +194,8 @@ export const windowScenarios: readonly ChaosScenario[] = [
     name: 'member-change-held',
     summary: 'each step of the move of a replica waits for rival calls and a partition',
     round: pauseMemberChange,
+    // A large value survives the absence of one node of four, and the partition takes two.
+    without: ['overwrites', 'shapes'],
     needs: 'registers',
     ...aimAt(memberPoints),
     isSpread: true,
