@@ -103,6 +103,9 @@ export const volatileVolumeBytes = 8 * MiB;
 export const snapshotChunkBytes = 1 * MiB;
 /** Copied snapshots that are kept; the log reaches back to the oldest. */
 export const snapshotsKept = 2;
+/** A failed snapshot is tried again at the first commit after a pause, which doubles each time. */
+export const snapshotRetryMsMin = 5_000;
+export const snapshotRetryMsMax = 3_600_000;
 /**
  * A state whose tables have more bytes is large: its snapshots are links to the tables instead of
  * copies, and it is audited in the background instead of at the open. Tables compress up to

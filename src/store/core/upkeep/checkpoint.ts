@@ -32,7 +32,7 @@ export interface CheckpointResult {
 }
 
 export interface CheckpointOptions {
-  readonly backend: Pick<Backend, 'background' | 'computeQueued' | 'keepAlive'>;
+  readonly backend: Pick<Backend, 'background' | 'clock' | 'computeQueued' | 'keepAlive'>;
   readonly snapshotLogBytes: number;
   /** Snapshots on disk at open, newest first. */
   readonly snapshots: readonly CheckpointResult[];
@@ -110,6 +110,8 @@ export class Checkpoint {
   #commits = 0;
   /** Space that was left when a snapshot was last tried. */
   #triedAtSpace = 0;
+  /** Set from a failed snapshot until one succeeds: the pause, and the time of its end. */
+  #retry: { readonly pauseMs: number; readonly dueMs: number } | null = null;
 
   constructor(options: CheckpointOptions) {
     this.#options = options;
@@ -160,11 +162,14 @@ export class Checkpoint {
 
   /**
    * Whether the log has grown by `intervals` snapshot intervals since the last snapshot. After a
-   * `shed`, also when the space has doubled since the last try.
+   * `shed`, also when the space has doubled since the last try; after a failure, also when a pause
+   * has passed and the disk has space.
    */
   isDue(intervals = 1): boolean {
     if (this.#running !== null) return false;
     if (this.#isUnprotected && this.#spaceLeft > 2 * this.#triedAtSpace) return true;
+    if (this.#retry !== null && this.#nowMs >= this.#retry.dueMs && this.#spaceLeft > 0)
+      return true;
     const interval = this.#interval();
     const paddedMax = Math.max(limits.snapshotIntervalBytesMax, interval);
     if (this.#commits * limits.blockBytes >= intervals * paddedMax) return true;
@@ -204,7 +209,7 @@ export class Checkpoint {
     else this.#options.due();
   }
 
-  /** Starts a snapshot. A failure is stored for health(), and retried after another interval. */
+  /** Starts a snapshot. A failure is stored for health(), and retried when `isDue` says so. */
   begin(kind?: SnapshotKind): void {
     void this.#takeInBackground(kind);
   }
@@ -329,6 +334,10 @@ export class Checkpoint {
     return this.index < this.#shedIndex;
   }
 
+  get #nowMs(): number {
+    return this.#options.backend.clock.monotonicMs();
+  }
+
   get #spaceLeft(): number {
     return this.#options.spaceLeft?.() ?? Number.POSITIVE_INFINITY;
   }
@@ -372,6 +381,7 @@ export class Checkpoint {
     assert(needless <= written.index, 'the log is truncated only up to a snapshot');
     if (needless > 0) await options.truncateLog(needless);
     this.#failure = this.#isUnprotected ? unprotected() : null;
+    this.#retry = null;
     if (!this.#isUnprotected) this.conditions.snapshotTaken();
     options.taken(written);
   }
@@ -401,6 +411,9 @@ export class Checkpoint {
   }
 
   #failed(error: unknown): void {
+    const doubledMs = this.#retry === null ? limits.snapshotRetryMsMin : 2 * this.#retry.pauseMs;
+    const pauseMs = Math.min(doubledMs, limits.snapshotRetryMsMax);
+    this.#retry = { pauseMs, dueMs: this.#nowMs + pauseMs };
     if (this.#closed && isThemisError(error, 'THEMIS_CLOSED')) return;
     // `conditions` reports a damaged state, and for only as long as it is damaged.
     if (!this.conditions.plan.mayTrim) return;

@@ -3,15 +3,19 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
 import { GiB, isThemisError, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
 import { keepProcessAlive, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
 import {
   Checkpoint,
   type CheckpointOptions,
 } from '../../../../src/store/core/upkeep/checkpoint.js';
+import { ManualClock } from '../../../doubles/index.js';
 
 interface World {
   readonly checkpoint: Checkpoint;
   readonly steps: string[];
+  /** Only the checkpoint reads it. */
+  readonly clock: ManualClock;
   /** What the next snapshot contains, how large it is, and what is synced. */
   index: number;
   bytes: number;
@@ -28,8 +32,9 @@ function world(overrides: Partial<CheckpointOptions> = {}): World {
     if (made.failAt === name) throw new RangeError(`${name} failed`);
   };
   const runtime = { clock: nodeClock(), timers: nodeTimers(), keepAlive: keepProcessAlive };
+  const [clock, background] = [new ManualClock(), new BackgroundScheduler(runtime)];
   const checkpoint = new Checkpoint({
-    backend: { ...runtime, background: new BackgroundScheduler(runtime), computeQueued: () => 0 },
+    backend: { ...runtime, clock, background, computeQueued: () => 0 },
     snapshotLogBytes: 1000,
     snapshots: [],
     loggedBytes: 0,
@@ -51,6 +56,7 @@ function world(overrides: Partial<CheckpointOptions> = {}): World {
   const made: World = {
     checkpoint,
     steps,
+    clock,
     index: 10,
     bytes: 100,
     synced: 1e6,
@@ -178,6 +184,26 @@ test('a failure at any step is kept, truncates nothing, and the next try heals i
   }
 });
 
+test('a failed snapshot is tried again without more log, after pauses that double', async () => {
+  let spaceLeft = GiB;
+  const it = world({ spaceLeft: () => spaceLeft });
+  const triesAfter = async (ms: number): Promise<number> => {
+    it.clock.advance(ms);
+    it.checkpoint.committed();
+    await settled(it.steps);
+    return it.steps.filter((step) => step === 'write').length;
+  };
+  const pauseMs = limits.snapshotRetryMsMin;
+  Object.assign(it, { failAt: 'write', logBytes: 1000 });
+  assert.equal([await triesAfter(0), await triesAfter(pauseMs - 1)], [1, 1]);
+  assert.equal([await triesAfter(1), await triesAfter(pauseMs)], [2, 2]);
+  spaceLeft = 0;
+  assert.is(await triesAfter(pauseMs), 2, 'not on a full disk');
+  [spaceLeft, it.failAt] = [GiB, null];
+  assert.equal([await triesAfter(0), it.checkpoint.failure], [3, null]);
+  assert.is(await triesAfter(limits.snapshotRetryMsMax), 3);
+});
+
 test('who asks for a snapshot gets its failure, typed as it was', async () => {
   const error = new ThemisError('THEMIS_DISK_FULL', 'no space');
   const it = world({ write: () => Promise.reject(error) });
@@ -292,7 +318,12 @@ test('a snapshot yields to calls, unless the disk is full or other tasks wait', 
     background.load.observe(1, 1_000);
     let thousandths = Number.NaN;
     const { checkpoint } = world({
-      backend: { background, keepAlive: keepProcessAlive, computeQueued: () => queued },
+      backend: {
+        background,
+        clock: nodeClock(),
+        keepAlive: keepProcessAlive,
+        computeQueued: () => queued,
+      },
       spaceLeft: () => spaceLeft,
       write: async ({ throttle }) => {
         thousandths = throttle?.[0] ?? Number.NaN;
