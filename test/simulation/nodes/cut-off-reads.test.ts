@@ -1,6 +1,7 @@
-/** A node that is cut off from the others reaches too few fragments, which is no loss. */
+/** A node that is cut off, or gets late answers, finds too few fragments. That is no loss. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { DirectedCluster } from './directed-cluster.js';
 
@@ -26,5 +27,21 @@ test('a stream goes on at the next leader when its node is cut off', () => {
   // With four nodes, a stripe needs the fragments of two.
   return DirectedCluster.with(1, script, {}, { layout: { nodes: 4 } });
 });
+
+test('a read goes on when nodes are slow to list their fragments', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const store = must(cluster.client.store, 'it is connected');
+    const [key, value] = [Buffer.from('large'), Buffer.alloc(2 * MiB, 'large')];
+    cluster.wait(store.put(key, value));
+    const { find } = LocalFragments.prototype;
+    LocalFragments.prototype.find = () => new Promise(() => undefined);
+    const read = store.get(key).catch((error: Error) => error);
+    try {
+      cluster.pass(10_000);
+    } finally {
+      LocalFragments.prototype.find = find;
+    }
+    assert.deepEqual(cluster.wait(read), value);
+  }));
 
 test.run();

@@ -149,7 +149,7 @@ export class ClusterValues implements ValueService, ServedValues {
       // detects that, and protects the earlier parts for another period.
       const isLate = backend.clock.monotonicMs() - beganMs > limits.unnamedValueMs / 2;
       if (isLate || before !== undefined) {
-        const holders = await this.#holdersOf(manifest);
+        const holders = await this.#searchFor(manifest).holders;
         if (!isReadable(this.#decode(manifest), holders)) throw tookTooLong(blob);
       }
       this.#kept.touch(blob);
@@ -230,7 +230,7 @@ export class ClusterValues implements ValueService, ServedValues {
 
   /** Counts the fragments of a value on nodes that answer. */
   async presentOf(manifest: Uint8Array): Promise<number> {
-    const counts = countPresent(this.#decode(manifest), await this.#holdersOf(manifest));
+    const counts = countPresent(this.#decode(manifest), await this.#searchFor(manifest).holders);
     return counts.reduce((sum, count) => sum + count, 0);
   }
 
@@ -265,21 +265,21 @@ export class ClusterValues implements ValueService, ServedValues {
   open(bytes: Uint8Array, range: ByteRange): OpenValue {
     const manifest = this.#decode(bytes);
     const parts = partsOfRange(manifest, range);
-    let holders: Promise<Holder[]> | undefined;
+    let search: ValueSearch | undefined;
     const read = async (part: StripeRange): Promise<Buffer> => {
       for (let attempt = 1; ; attempt++) {
-        holders ??= this.#holdersOf(bytes);
-        const known: Promise<Holder[]> = holders;
+        search ??= this.#searchFor(bytes);
+        const known: ValueSearch = search;
         try {
-          return await this.#readPart(manifest, part, await known);
+          return await this.#readPart(manifest, part, await known.holders);
         } catch (error) {
-          const isLost = isThemisError(error, 'THEMIS_BLOB_LOST');
-          if (!isLost || attempt === limits.blobReadAttempts) throw error;
+          if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw error;
+          if (attempt === limits.blobReadAttempts) throw unlessLate(known.late, error);
         }
         // Search again: nodes may be back, and fragments may have moved. Concurrent chunks share
         // the search.
         await keepAlivePause(this.#deps.backend, limits.findFragmentsMs / 2);
-        if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
+        if (search === known) search = this.#searchFor(bytes, this.#deps.nodes());
       }
     };
     this.pins.pin(manifest.blob);
@@ -311,8 +311,10 @@ export class ClusterValues implements ValueService, ServedValues {
     await this.#writes.close();
   }
 
-  async #holdersOf(manifest: Uint8Array, nodes?: readonly FragmentNode[]): Promise<Holder[]> {
-    return (await this.#search.ask([manifest], nodes === undefined ? {} : { nodes })).flat();
+  #searchFor(manifest: Uint8Array, nodes?: readonly FragmentNode[]): ValueSearch {
+    const late: number[] = [];
+    const options = { ...(nodes && { nodes }), onLate: (node: number) => late.push(node) };
+    return { holders: this.#search.ask([manifest], options).then((all) => all.flat()), late };
   }
 
   get #gathering(): GatheringDeps {
@@ -354,6 +356,19 @@ export class ClusterValues implements ValueService, ServedValues {
       return target;
     });
   }
+}
+
+interface ValueSearch {
+  readonly holders: Promise<Holder[]>;
+  /** The reachable nodes that did not answer in time; complete once `holders` has resolved. */
+  readonly late: readonly number[];
+}
+
+/** A value is not lost while a node that may have its fragments is only slow. */
+function unlessLate([node]: readonly number[], lost: ThemisError): ThemisError {
+  if (node === undefined) return lost;
+  const message = `Node ${node} did not say in time which fragments it has. Read the value again.`;
+  return new ThemisError('THEMIS_UNAVAILABLE', message);
 }
 
 function isReadable(manifest: Manifest, holders: readonly Holder[]): boolean {

@@ -10,6 +10,8 @@ interface SearchOptions {
   /** Default: the reachable nodes. An unreachable one costs a timeout. */
   readonly nodes?: readonly FragmentNode[];
   readonly fence?: RepairFence;
+  /** Gets each node whose heartbeats arrive, and whose answer does not come in time. */
+  readonly onLate?: (node: number) => void;
 }
 
 export class FragmentSearch {
@@ -24,13 +26,16 @@ export class FragmentSearch {
   /** For each value, the nodes that answer and their fragments of it. */
   async ask(
     manifests: readonly Uint8Array[],
-    { nodes = this.#reachable(), fence }: SearchOptions = {},
+    { nodes = this.#reachable(), fence, onLate }: SearchOptions = {},
   ): Promise<Holder[][]> {
     const asked = nodes.map(async (node) => {
       return { node, found: await this.#withTimeout(node.find(manifests, fence)) };
     });
-    const answers = (await Promise.allSettled(asked)).flatMap((answer) => {
-      return answer.status === 'fulfilled' ? answer.value : [];
+    const answers = (await Promise.allSettled(asked)).flatMap((answer, at) => {
+      if (answer.status === 'fulfilled') return answer.value;
+      const { node, isReachable } = must(nodes[at], 'it was asked');
+      if (isReachable && isThemisError(answer.reason, 'THEMIS_DEADLINE_EXCEEDED')) onLate?.(node);
+      return [];
     });
     return manifests.map((_, at) => {
       return answers.map(({ node, found }) => {
