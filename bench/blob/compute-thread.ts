@@ -1,2 +1,5 @@
 /** A compute thread of the suite: the tasks of blobs alone. */
-export { runBlobTask as run } from '../../src/storage/blob/index.js';
+import { poolEntry } from '../../src/runtime/pool/index.js';
+import { runBlobTask } from '../../src/storage/blob/index.js';
+
+export const run = poolEntry(runBlobTask);
