@@ -348,6 +348,10 @@ export const migrations: Topic = {
       ({ role }: Person) => role ?? `${Math.random()}`,
       ({ role }: Person) => role?.toLowerCase() ?? `${Math.random()}`,
       ({ role }: Person) => (role as string).toLowerCase(),
+      ({ role }: Person) => `${role}${Math.random()}`,
+      ({ role }: Person) => [role, Math.random()],
+      ({ role }: Person) => (role === 'Admin' ? 'admin' : 'guest'),
+      ({ role }: Person) => (typeof role === 'string' ? role.toLowerCase() : `${Math.random()}`),
       ({ id, ...rest }: Person) => rest.role ?? `${Math.random()}`,
       (person: Person) => (structuredClone(person).role ?? 'none').toLowerCase(),
     ];
@@ -381,6 +385,19 @@ export const migrations: Topic = {
     await people.update([1], (person) => ({ ...person, cents: 2 }));
     const later = await openPeople(db, prefix, { computed, migrations: { 1: raise } });
     assert.equal(await later.get([1]), { id: 1, cents: 3, role: '3' });
+  },
+
+  'a computed field that leaves itself out may use the time, or be random': async (trial) => {
+    const { db, prefix } = trial;
+    let runs = 0;
+    for (const [at, noise] of [Math.random, () => Math.floor(runs++ / 3)].entries()) {
+      const computed = { role: ({ role, ...rest }: Person) => `${rest.cents} ${noise()}` };
+      const people = await openPeople(db, `${prefix}-${at}`, { computed });
+      await people.putMany(times(20, (id) => ({ id, cents: 1, role: 'earlier' })));
+      await people.update([1], (person) => ({ ...person, cents: 2 }));
+      const later = await openPeople(db, `${prefix}-${at}`, { computed, migrations: { 1: raise } });
+      assert.match((await later.get([1]))?.role ?? '', /^3 /);
+    }
   },
 
   'a migration that would miss the values of a computed field is refused': async ({

@@ -22,7 +22,7 @@ export interface Revisions {
 
 /** A record has two bytes for its revision. */
 const revisionMax = 0xffff;
-/** A function that is random passes for a reader of a field in at most one trial of four. */
+/** A function that is random passes for a reader of a field in fewer than half of the trials. */
 const readTrials = 16;
 
 export class RecordShape implements Revisions {
@@ -142,8 +142,8 @@ export class RecordShape implements Revisions {
       try {
         const value = run(field, compute, record);
         for (const one of read) {
-          const informed = run(field, compute, { ...record, [one]: copyOfData(values[one]) });
-          if (!isDeepStrictEqual(informed, value)) throw readByComputed(one);
+          const resultWith = (given: unknown) => run(field, compute, { ...record, [one]: given });
+          if (dependsOn(values[one], resultWith)) throw readByComputed(one);
         }
         record[field] = value;
       } catch (error) {
@@ -154,6 +154,30 @@ export class RecordShape implements Revisions {
     }
     return record;
   }
+}
+
+/**
+ * Whether a function that names a field uses its value. Another result alone shows nothing, since
+ * the function may use the time or be random. So it first gets a revoked proxy, which throws at
+ * every use but a comparison. A comparison shows as a difference that repeats.
+ */
+function dependsOn(value: unknown, resultWith: (given: unknown) => unknown): boolean {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  try {
+    copyOfData(resultWith(proxy));
+  } catch {
+    return true;
+  }
+  const pair = () => [resultWith(undefined), resultWith(copyOfData(value))];
+  for (let trial = 0; trial < readTrials; trial++) {
+    const [without, informed] = pair();
+    if (isDeepStrictEqual(without, informed)) return false;
+    const again = pair();
+    if (!isDeepStrictEqual(without, again[0]) && !isDeepStrictEqual(informed, again[1]))
+      return false;
+  }
+  return true;
 }
 
 /**
