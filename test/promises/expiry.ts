@@ -422,6 +422,18 @@ export const expiry: Topic = {
     assert.equal(await db.getMany([a, b, c, d]), ['1', 'absent', 'later', undefined]);
   },
 
+  'a transaction judges its own puts by one time': async ({ db, keys: [a, b] }) => {
+    const seen = await db.transaction(async (tx) => {
+      const expiresMs = Date.now() + 100;
+      await tx.put(a, 'v', { expiresMs });
+      await until('its time is over', () => Date.now() > expiresMs + 100);
+      await tx.put(b, 'v', { expiresMs });
+      return tx.getMany([a, b]);
+    });
+    assert.is(seen[1], seen[0]);
+    assert.equal(await db.getMany([a, b]), [undefined, undefined]);
+  },
+
   'a callback that commits has seen all values of one time, or none': async ({ db, keys }) => {
     for (const protocol of ['two-phase', 'percolator'] as const) {
       const [first, ...others] = keys;

@@ -9,7 +9,8 @@
  * commit all of them or none. So `finish` runs between the callback and the commit: it waits for
  * the pending writes, and throws the first error that any write had.
  *
- * A put whose time is already over is a delete for the callback's reads, and a put for the commit.
+ * A put whose time was over when the run began is a delete for the callback's reads, and a put for
+ * the commit. One time judges all puts, so a record and its index entries agree.
  *
  * A write may name a lease. `finish` reads the fence of each lease through the attempt, so the
  * commit conflicts if the lease changes its holder. Listeners get their events after the commit.
@@ -77,6 +78,7 @@ export class CallbackWrites {
   #fencesRead = 0;
   readonly #attempt: Attempt;
   readonly #clock: Clock;
+  readonly #beganMs: number;
   readonly #arbitration: LeaseArbitration;
   #writeEvents: WriteEvents | null = null;
   #clearEvents: (readonly [AnyLevel, object])[] | null = null;
@@ -93,6 +95,7 @@ export class CallbackWrites {
   constructor(attempt: Attempt, clock: Clock, arbitration: LeaseArbitration) {
     this.#attempt = attempt;
     this.#clock = clock;
+    this.#beganMs = clock.wallMs();
     this.#arbitration = arbitration;
   }
 
@@ -299,7 +302,7 @@ export class CallbackWrites {
     const { key } = operation;
     this.#expired?.delete(nameOf(key));
     const expiresMs = operation.type === 'put' ? operation.expiresMs : undefined;
-    if (expiresMs === undefined || expiresMs > this.#clock.wallMs()) return operation;
+    if (expiresMs === undefined || expiresMs > this.#beganMs) return operation;
     if (expiresMs === this.#attempt.expiryOf(key)) return operation;
     this.#expired ??= new Map();
     this.#expired.set(nameOf(key), copyOf(operation));
