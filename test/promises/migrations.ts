@@ -387,6 +387,18 @@ export const migrations: Topic = {
     assert.equal(await later.get([1]), { id: 1, cents: 3, role: '3' });
   },
 
+  'a computed field that reads itself works while it loses nothing': async ({ db, prefix }) => {
+    const computed = { role: ({ role, cents }: Person) => role ?? `${cents}` };
+    const people = await openPeople(db, prefix, { computed });
+    await people.put({ id: 1, cents: 1 });
+    await people.update([1], (person) => ({ ...person }));
+    await refused(
+      misfit,
+      people.update([1], (person) => ({ ...person, cents: 2 })),
+    );
+    assert.equal(await people.get([1]), { id: 1, cents: 1, role: '1' });
+  },
+
   'a computed field that leaves itself out may use the time, or be random': async (trial) => {
     const { db, prefix } = trial;
     let runs = 0;

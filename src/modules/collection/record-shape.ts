@@ -143,6 +143,7 @@ export class RecordShape implements Revisions {
         const value = run(field, compute, record);
         for (const one of read) {
           const resultWith = (given: unknown) => run(field, compute, { ...record, [one]: given });
+          if (isDeepStrictEqual(resultWith(copyOfData(values[one])), value)) continue;
           if (dependsOn(values[one], resultWith)) throw readByComputed(one);
         }
         record[field] = value;
@@ -157,9 +158,9 @@ export class RecordShape implements Revisions {
 }
 
 /**
- * Whether a function that names a field uses its value. Another result alone shows nothing, since
- * the function may use the time or be random. So it first gets a revoked proxy, which throws at
- * every use but a comparison. A comparison shows as a difference that repeats.
+ * Whether a function had another result because it got a value, and not because it uses the time or
+ * is random. It first gets a revoked proxy, which throws at every use but a comparison. A
+ * comparison shows as a difference that repeats.
  */
 function dependsOn(value: unknown, resultWith: (given: unknown) => unknown): boolean {
   const { proxy, revoke } = Proxy.revocable({}, {});
