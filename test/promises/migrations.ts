@@ -402,7 +402,7 @@ export const migrations: Topic = {
   'a computed field that leaves itself out may use the time, or be random': async (trial) => {
     const { db, prefix } = trial;
     let runs = 0;
-    for (const [at, noise] of [Math.random, () => Math.floor(runs++ / 3)].entries()) {
+    for (const [at, noise] of [Math.random, () => Math.floor(++runs / 3)].entries()) {
       const computed = { role: ({ role, ...rest }: Person) => `${rest.cents} ${noise()}` };
       const people = await openPeople(db, `${prefix}-${at}`, { computed });
       await people.putMany(times(20, (id) => ({ id, cents: 1, role: 'earlier' })));
