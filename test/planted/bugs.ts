@@ -25,6 +25,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a leader with one follower commits at its answer',
   },
   {
+    name: 'timeouts do not adapt to a slow host',
+    file: 'src/protocols/consensus/adaptive-timeout.js',
+    find: 'this.ms = Math.max(this.ms, Math.min(wantedMs, boundMs));',
+    replace: '',
+    test: 'test/simulation/nodes/slow-host.test.js',
+    expects: 'throttling deposes a leader once at most',
+  },
+  {
     name: 'a leader goes on below a higher promise',
     file: 'src/protocols/consensus/paxos-group.js',
     find: `if (message.ballot > state.promised)

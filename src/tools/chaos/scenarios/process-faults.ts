@@ -10,8 +10,6 @@ const longStopMs = 12_000;
 /** A limit of processor time stops each node for up to this long, and for this share of the time. */
 const throttleMsMax = 400;
 const throttledShare = 0.85;
-/** Leader changes of one shard that throttling may cause, before the timeouts have adapted. */
-const throttledChangesMax = 1;
 
 export function killNode(stage: Stage, { role, host }: StageTarget): Promise<void> {
   return stage.fault(`kill ${role}`, [host], () => killed(stage, [host]));
@@ -54,9 +52,12 @@ export function stopped({ cluster }: Stage, hosts: readonly string[]) {
   };
 }
 
-/** Stops and continues each node on its own, for a whole round. */
+/**
+ * Stops and continues each node on its own, for a whole round. Elections are no violation: on a
+ * busy host a node may get no core between two stops, and must then be replaced as leader.
+ */
 async function throttleNodes(stage: Stage): Promise<void> {
-  const { cluster, site } = stage;
+  const { site } = stage;
   const throttle = async (host: string): Promise<void> => {
     const { random } = stage.fork(host);
     for (let spentMs = 0; spentMs < stage.deps.roundMs; ) {
@@ -67,18 +68,8 @@ async function throttleNodes(stage: Stage): Promise<void> {
       spentMs += stopMs + runMs;
     }
   };
-  const seen = cluster.events.length;
   const plan = `stop each node for up to ${throttleMsMax} ms, again and again`;
   await stage.act(plan, founders, () => Promise.all(founders.map(throttle)));
-  // Only a deposed leader gives these causes, so each election counts once, and no transfer does.
-  const shards = cluster.events
-    .slice(seen)
-    .filter(({ line }) => /"cause":"(?:stall|disk|network)"/.test(line))
-    .map(({ line }) => /"shard":(\d+)/.exec(line)?.[1]);
-  for (const shard of new Set(shards)) {
-    const changes = shards.filter((one) => one === shard).length;
-    stage.expect(changes <= throttledChangesMax, `Shard ${shard} had ${changes} elections.`);
-  }
 }
 
 /** Starts a copy of a node's folder at another address, first with the node up, then cut off. */
@@ -155,7 +146,7 @@ export const processScenarios: readonly ChaosScenario[] = [
   },
   {
     name: 'nodes-throttled',
-    summary: 'each node runs 15 % of the time, as under a CPU limit; leaders must stay',
+    summary: 'each node runs 15 % of the time, as under a CPU limit; no put may fail',
     round: throttleNodes,
     roundsMax: 1,
     isSmooth: true,
