@@ -1,7 +1,7 @@
 /** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
 import { copyBytes, invalid, type KeyRange } from '../../runtime/base/index.js';
 import { ownRange } from '../../storage/state/index.js';
-import { asEncoded, builtInOf, spanFrom } from './built-in-encodings.js';
+import { asEncoded, builtInOf, type EncodedSpan, spanFrom } from './built-in-encodings.js';
 import { isOptions, type OptionsCheck, warnIgnored } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { type AnyLevel, bytesOf, prefixed } from './levels.js';
@@ -10,7 +10,7 @@ import { type AnyLevel, bytesOf, prefixed } from './levels.js';
 export type Beginning<K> = K extends readonly unknown[] ? Readonly<Partial<K>> : K;
 
 export interface PrefixOption<K> {
-  /** Only keys that begin with this. Bounds narrow the range further. */
+  /** Only keys that begin with this. Bounds narrow the range, and begin with this too. */
   readonly prefix?: Beginning<K>;
 }
 
@@ -30,6 +30,7 @@ export interface KeyBounds<K> extends PrefixOption<K> {
 }
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
+type BoundName = (typeof bounds)[number];
 
 type GivenRange = { -readonly [Name in keyof KeyBounds<unknown>]?: unknown } & {
   readonly keyEncoding?: unknown;
@@ -100,7 +101,7 @@ export function clearedRange<T extends GivenRange>(level: AnyLevel, options: T):
     throw invalid(`sublevel is ${options.sublevel}; give a sublevel, or leave the option out.`);
   }
   const range = levelRange(level, options);
-  if ('prefix' in options && Reflect.get(Object(options.prefix), 'length') === 0) {
+  if ('prefix' in options && isEmpty(options.prefix)) {
     throw invalid('prefix is empty; to delete all keys, call clear().');
   }
   const unknown = callOptions.clear.unknownIn(options);
@@ -171,7 +172,7 @@ function afterPrefix(prefix: string, key: Uint8Array): Uint8Array {
 }
 
 /** Encodings such as charwise give `undefined` and `null` a place in their order. */
-function isAbsent(level: AnyLevel, options: GivenRange, name: (typeof bounds)[number]): boolean {
+function isAbsent(level: AnyLevel, options: GivenRange, name: BoundName): boolean {
   const bound = options[name];
   if (bound !== undefined && bound !== null) return false;
   const encoding = encodingIn(level, options);
@@ -183,7 +184,16 @@ function isAbsent(level: AnyLevel, options: GivenRange, name: (typeof bounds)[nu
   }
 }
 
-/** Replaces the prefix by bounds, and keeps the caller's bounds where they are narrower. */
+/**
+ * Throws THEMIS_CONFIG_INVALID unless an encoded bound lies in the span of its prefix. A bound that
+ * is written as if it followed the prefix would select all keys of the prefix, or none.
+ */
+export function checkWithinPrefix(name: string, bound: Buffer, [low, high]: EncodedSpan): void {
+  if (bound.compare(low) >= 0 && (high === null || bound.compare(high) < 0)) return;
+  throw invalid(`${name} lies outside the prefix; give a bound that begins with the prefix.`);
+}
+
+/** Replaces the prefix by bounds, at each end for which the caller gave none. */
 function narrowed(encoding: KeyEncoding, range: GivenRange): GivenRange {
   const { prefix, gte, gt, lte, lt, ...others } = range;
   if (prefix === undefined || prefix === null || Number.isNaN(prefix)) {
@@ -193,14 +203,20 @@ function narrowed(encoding: KeyEncoding, range: GivenRange): GivenRange {
   if (builtIn === undefined) {
     throw invalid('prefix needs a built-in keyEncoding; give the bounds gte and lt.');
   }
-  const [low, high] = builtIn.spanOf(prefix);
-  const order = (bound: unknown, to: Buffer) => builtIn.encode(bound).compare(to);
-  const keepsLower = (gte ?? gt) !== undefined && order(gte ?? gt, low) >= 0;
-  const keepsUpper = (lte ?? lt) !== undefined && (high === null || order(lte ?? lt, high) < 0);
+  const span = builtIn.spanOf(prefix);
   const narrow: GivenRange = others;
-  if (!keepsLower) narrow.gte = asEncoded(low);
-  else narrow[gte === undefined ? 'gt' : 'gte'] = gte === undefined ? gt : gte;
-  if (keepsUpper) narrow[lte === undefined ? 'lt' : 'lte'] = lte === undefined ? lt : lte;
-  else if (high !== null) narrow.lt = asEncoded(high);
+  const keep = (name: BoundName, bound: unknown): void => {
+    checkWithinPrefix(name, builtIn.encode(bound), span);
+    narrow[name] = bound;
+  };
+  // An empty cursor stands for the first page.
+  if (isEmpty(gte ?? gt ?? '')) narrow.gte = asEncoded(span[0]);
+  else keep(gte === undefined ? 'gt' : 'gte', gte ?? gt);
+  if ((lte ?? lt) !== undefined) keep(lte === undefined ? 'lt' : 'lte', lte ?? lt);
+  else if (span[1] !== null) narrow.lt = asEncoded(span[1]);
   return narrow;
+}
+
+function isEmpty(key: unknown): boolean {
+  return (key as { readonly length?: number }).length === 0;
 }
