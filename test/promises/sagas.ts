@@ -324,15 +324,36 @@ export const sagas: Topic = {
     assert.equal(await run(), { s0: 0, s1: 'charged' });
   },
 
-  'the transaction of a compensation runs only after that of its step': async (trial) => {
-    const { db, prefix, keys } = trial;
-    const undo = (key: string): Partial<Step> => ({
-      compensate: ({ transaction }) => transaction((tx) => tx.put(key, 'undone')),
+  'the transaction of a compensation runs once if its step took effect': async ({ db, prefix }) => {
+    const runs: readonly (readonly [name: string, undone: string | undefined, Step['run']])[] = [
+      ['returns', '1', () => 'charged'],
+      ['returns no JSON', '1', () => 1n],
+      ['returns too much', '1', () => 'x'.repeat(MiB)],
+      ['commits', '1', ({ transaction }) => transaction(() => undefined)],
+      ['commits and fails', '1', ({ transaction }) => transaction(() => undefined).then(fail)],
+      ['fails', undefined, fail],
+      ['constructor', undefined, fail],
+      ['aborts', undefined, ({ transaction }) => transaction(fail)],
+      ['aborts and returns', undefined, ({ transaction }) => transaction(fail).catch(codeOf)],
+    ];
+    const checks = runs.map(async ([name, undone, run]) => {
+      const key = prefix + name;
+      let calls = 0;
+      const compensate: Step['run'] = async ({ transaction }) => {
+        await transaction((tx) => tx.increment(key));
+        if (++calls === 1) await fail();
+      };
+      await refused(compensated, saga(db, key, { name, run, compensate }, { run: fail })());
+      assert.is(await db.get(key), undone, name);
     });
-    const empty: Step['run'] = ({ transaction }) => transaction(() => undefined);
-    const steps = [undo(keys[0]), { run: empty, ...undo(keys[1]) }, { run: fail }];
-    await refused(compensated, saga(db, prefix, ...steps)());
-    assert.equal(await db.getMany([keys[0], keys[1]]), [undefined, 'undone']);
+    await all(checks);
+  },
+
+  'a repeat of a step may be the first to run a transaction': async ({ db, prefix, keys: [a] }) => {
+    let calls = 0;
+    const run: Step['run'] = ({ transaction }) =>
+      ++calls === 1 ? 1n : transaction((tx) => tx.increment(a));
+    assert.equal(await saga(db, prefix, { run, attemptsMax: 2 })(), { s0: 1 });
   },
 
   'a failed transaction fails its step, unless that catches the error': async ({ db, prefix }) => {
@@ -489,6 +510,8 @@ export const sagas: Topic = {
       () => db.registerSaga(`${prefix}bad`, wrong<never>(undefined)),
       () => saga(db, '', {}),
       () => saga(db, prefix, {}),
+      () => saga(db, `${prefix}slash`, { name: 'a/b' })(),
+      () => saga(db, `${prefix}word`, { name: 'compensate' })(),
       () => db.saga(`${prefix}unknown`, null, { id: 'id' }),
       () => run(null, ''),
       () => run(1n, `${prefix}new`),

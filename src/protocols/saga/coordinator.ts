@@ -36,6 +36,13 @@ export interface CoordinatorDeps<Tx> extends Timing {
 
 type CallContext<Tx> = CompensationContext<unknown, Record<string, unknown>, Tx>;
 
+/** The transaction of one call of a step's function. */
+interface CallTransaction {
+  hasBegun: boolean;
+  /** Holds the transaction until it has settled and the function has awaited it. */
+  readonly running: Set<Promise<unknown>>;
+}
+
 export class Coordinator<Tx> {
   readonly #deps: CoordinatorDeps<Tx>;
   readonly #steps: readonly CheckedStep<Tx>[];
@@ -45,6 +52,8 @@ export class Coordinator<Tx> {
   #stop: AbortController | null = null;
   /** The `turn` of the last call if it may have taken effect; null if it certainly failed. */
   #calledTurn: number | null = null;
+  /** The last call was a `run` that returned without beginning a transaction. */
+  #hasOnlyReturned = false;
   #lastThrown: unknown;
   #cause: unknown;
 
@@ -131,13 +140,15 @@ export class Coordinator<Tx> {
     });
     this.#stop = stop;
     this.#calledTurn = record.turn;
+    this.#hasOnlyReturned = false;
     this.#lastThrown = undefined;
     try {
-      const running = new Set<Promise<unknown>>();
-      const called = callOf(kind, step, this.#contextOf(record, step, stop.signal, running));
+      const own: CallTransaction = { hasBegun: false, running: new Set() };
+      const called = callOf(kind, step, this.#contextOf(record, step, stop.signal, own));
       const result = await Promise.race([called, stopped]);
       // A transaction that the function has not awaited still belongs to its step.
-      if (running.size > 0) await Promise.race([...running, stopped]);
+      if (own.running.size > 0) await Promise.race([...own.running, stopped]);
+      this.#hasOnlyReturned = kind === 'running' && !own.hasBegun;
       return answerOf(step.name, kind === 'running' ? result : undefined);
     } catch (error) {
       closing.check();
@@ -155,12 +166,11 @@ export class Coordinator<Tx> {
     record: SagaRecord,
     step: CheckedStep<Tx>,
     signal: AbortSignal,
-    running: Set<Promise<unknown>>,
+    own: CallTransaction,
   ): CallContext<Tx> {
     const { id, input, results, state } = record;
     const runKey = `${id}/${step.name}`;
     const isRun = state.kind === 'running';
-    let hasTransaction = false;
     return {
       id,
       input,
@@ -169,14 +179,14 @@ export class Coordinator<Tx> {
       runKey,
       signal,
       transaction: (work, options) => {
-        if (hasTransaction) {
+        if (own.hasBegun) {
           const message = `Step ${step.name} makes two transactions; make a step for each.`;
           return Promise.reject(invalid(message));
         }
-        hasTransaction = true;
+        own.hasBegun = true;
         return trackUntilAwaited(
           this.#effect(record, step.name, isRun ? 'done' : 'undone', work, options),
-          running,
+          own.running,
         );
       },
     };
@@ -201,9 +211,9 @@ export class Coordinator<Tx> {
         hasWorkFailed = false;
         const record = await readOpen(records, called.id);
         if (record === null || !isTurnOf(called, record)) throw lateError(called, step);
-        const before = record.effects[step];
+        const before = Object.hasOwn(record.effects, step) ? record.effects[step] : undefined;
         if (before?.kind === kind) return before.result as T | undefined;
-        // The transaction of `run` never committed, so there is nothing to undo.
+        // `run` or its transaction failed, and committed nothing that could be undone.
         if (kind === 'undone' && before === undefined) return undefined;
         hasWorkFailed = true;
         const result = await withTx(work);
@@ -241,12 +251,25 @@ export class Coordinator<Tx> {
       // An earlier attempt of this write committed, but its answer was lost.
       if (isTurnOf({ ...this.#record, turn: this.#record.turn + 1 }, record)) return record;
       if (!isTurnOf(this.#record, record)) return null;
-      const next = advance(record, this.#steps, event);
+      const next = advance(
+        this.#hasOnlyReturned ? withReturned(record) : record,
+        this.#steps,
+        event,
+      );
       const isResult = event.kind === 'answered' && record.state.kind === 'running';
       writeRecord(records, next, isResult ? 'data' : 'notes', clock);
       return next;
     });
   }
+}
+
+/** Marks the running step as having taken effect elsewhere, so that its compensation may write. */
+function withReturned(record: SagaRecord): SagaRecord {
+  const { state, steps, effects } = record;
+  const step = must(isCalled(state) ? steps[state.step] : undefined, 'a step');
+  // An earlier call of `run` may have committed a transaction.
+  if (Object.hasOwn(effects, step)) return record;
+  return { ...record, effects: { ...effects, [step]: { kind: 'returned' } } };
 }
 
 /**

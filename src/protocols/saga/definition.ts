@@ -27,8 +27,9 @@ export interface SagaContext<Input, Results, Tx> {
   readonly signal: AbortSignal;
   /**
    * Runs a transaction that takes effect once, however often this function is called. Returns its
-   * result; a repeated call gets the stored result, after a JSON round trip. In `compensate` it
-   * runs only if the transaction of `run` took effect. Each function may run one transaction.
+   * result; a repeated call gets the stored result, after a JSON round trip. Each function may run
+   * one transaction. That of `compensate` runs if `run` took effect: it committed its transaction,
+   * or returned without beginning one.
    */
   transaction<T>(
     work: (tx: Tx) => Promise<T> | T,
@@ -109,6 +110,19 @@ function checkedStep<Tx>(where: string, step: AnyStep<Tx>): CheckedStep<Tx> {
   }
   const plan = { name: step.name, attemptsMax, isPivot, isCompensated };
   return { ...plan, timeoutMs, run: run.bind(step), compensate: compensate?.bind(step) };
+}
+
+/**
+ * Throws THEMIS_CONFIG_INVALID if two functions could get the same idempotency key. Only a new saga
+ * is checked, so that stored sagas with such steps can end.
+ */
+export function checkDistinctKeys(saga: string, steps: readonly StepPlan[]): void {
+  const step = steps.find(({ name }) => name.includes('/') || name === 'compensate');
+  if (step === undefined) return;
+  throw invalid(
+    `The idempotency keys of step ${step.name} of saga ${saga} can collide with others; give the ` +
+      "step a name that has no '/' and is not 'compensate'.",
+  );
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */

@@ -31,9 +31,12 @@ export type SagaState =
     }
   | { readonly kind: 'completed' | 'compensated' };
 
-/** Records that a step's transaction committed: `done` in `run`, `undone` in `compensate`. */
+/**
+ * Records that a step took effect. `done`: the transaction of `run` committed. `returned`: `run`
+ * returned without beginning a transaction. `undone`: the transaction of `compensate` committed.
+ */
 export interface Effect {
-  readonly kind: 'done' | 'undone';
+  readonly kind: 'done' | 'returned' | 'undone';
   /** The result of that transaction. */
   readonly result?: unknown;
 }

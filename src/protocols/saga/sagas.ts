@@ -12,7 +12,13 @@ import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
 import { Closing } from './closing.js';
 import { Coordinator, type CoordinatorDeps } from './coordinator.js';
-import { type CheckedStep, checkedSteps, checkName, type SagaDefinition } from './definition.js';
+import {
+  type CheckedStep,
+  checkDistinctKeys,
+  checkedSteps,
+  checkName,
+  type SagaDefinition,
+} from './definition.js';
 import { advance, isCalled, type SagaEvent } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
 import { repeat, warnOfResumption } from './repeat.js';
@@ -189,6 +195,7 @@ export class Sagas<Tx> {
       const { record, isNew } = await database.update(async (records) => {
         const known = await readAny(records, id);
         if (known !== null) return { record: known, isNew: false };
+        checkDistinctKeys(name, steps);
         const begunMs = Math.floor(clock.wallMs());
         const added = newRecord({ id, name, input, steps: steps.map(nameOf), runner, begunMs });
         writeRecord(records, added, 'data', clock);

@@ -48,14 +48,20 @@ const scenarios: readonly Scenario[] = [
     title: 'the last step fails',
     last: 'fails',
     outcome: 'THEMIS_SAGA_COMPENSATED',
-    counts: { 'first done': '1', 'first undone': '1' },
+    counts: { 'first done': '1', 'first undone': '1', 'service undone': '1' },
     keys: ['s/service', 's/service/compensate'],
   },
   {
     title: 'the last step fails after its transaction took effect',
     last: 'fails after its transaction',
     outcome: 'THEMIS_SAGA_COMPENSATED',
-    counts: { 'first done': '1', 'first undone': '1', 'last done': '1', 'last undone': '1' },
+    counts: {
+      'first done': '1',
+      'first undone': '1',
+      'last done': '1',
+      'last undone': '1',
+      'service undone': '1',
+    },
     keys: ['s/service', 's/service/compensate'],
   },
 ];
@@ -71,7 +77,8 @@ function definition({ last }: Scenario, service: Service): Definition {
       {
         name: 'service',
         run: ({ key }) => service.call(key),
-        compensate: ({ key }) => {
+        compensate: async ({ key, transaction }) => {
+          await transaction(add('service undone'));
           // Every other call reaches the service, and its answer is lost.
           service.call(key);
           if (service.calls % 2 === 0) throw new RangeError('no answer');
