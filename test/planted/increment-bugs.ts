@@ -33,9 +33,9 @@ export const incrementBugs: readonly PlantedBug[] = [
   {
     name: 'increment: it replaces the expiry of a stored value',
     file: 'src/store/writes/increment.js',
-    find: 'stored === undefined ? expiresMs : storedExpiresMs',
-    replace: 'expiresMs ?? storedExpiresMs',
-    ...promise('plain', 'a TTL applies to a new key'),
+    find: 'addsExpiry && storedExpiresMs === undefined',
+    replace: 'addsExpiry',
+    ...promise('plain', 'a TTL applies to a counter without one'),
   },
   {
     name: 'increment: the next owner repeats one whose answer was lost',

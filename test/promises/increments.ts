@@ -121,23 +121,52 @@ export const increments: Topic = {
     assert.equal([code, message.includes(a)], ['THEMIS_INTEGER_OVERFLOW', true]);
   },
 
-  'a TTL applies to a new key, and a stored value keeps its expiry': async ({ db, keys }) => {
-    const [a, b, c] = keys;
-    const expiryOf = async (key: string) => (await db.getEntry(key))?.expiresMs;
-    const earliest = Date.now() + hourMs - 60_000;
-    await db.increment(a, 1, { ttlMs: hourMs });
-    const first = (await expiryOf(a)) ?? 0;
-    assert.ok(first > earliest && first < earliest + hourMs, `${first}`);
-    await db.increment(b);
-    for (const options of [{}, { ttlMs: 9 * hourMs }, { expiresMs: first + 1 }]) {
-      for (const key of [a, b]) {
-        await db.increment(key, 1, options);
-        await db.transaction((tx) => tx.increment(key, 1, options));
+  'a TTL applies to a counter without one, and is never extended': async ({ db, prefix }) => {
+    const plain = db.sublevel(`${prefix}plain`);
+    const timed = db.sublevel(`${prefix}timed`, { ttlMs: 2 * hourMs });
+    const inHours = (hours: number) => ({ expiresMs: Date.now() + hours * hourMs });
+    // The level, the stored counter's TTL, the call's TTL, and the hours that are left afterwards.
+    const cases = [
+      [plain, null, {}, Infinity],
+      [plain, null, { ttlMs: hourMs }, 1],
+      [plain, Infinity, {}, Infinity],
+      [plain, Infinity, { ttlMs: hourMs }, 1],
+      [plain, Infinity, inHours(3), 3],
+      [plain, 5 * hourMs, {}, 5],
+      [plain, 5 * hourMs, { ttlMs: hourMs }, 5],
+      [plain, 5 * hourMs, inHours(9), 5],
+      [timed, null, {}, 2],
+      [timed, Infinity, {}, Infinity],
+      [timed, Infinity, { ttlMs: Infinity }, Infinity],
+      [timed, Infinity, { ttlMs: hourMs }, 1],
+    ] as const;
+    const checks = cases.map(async ([level, ttlMs, options, hours], at) => {
+      const { signal } = new AbortController();
+      const ways = {
+        alone: (key: string) => level.increment(key, 1, options),
+        grouped: (key: string) =>
+          all(times(3, () => level.increment(key, 1, { ...options, signal }))),
+        transaction: (key: string) => level.transaction((tx) => tx.increment(key, 1, options)),
+      };
+      for (const [way, add] of Object.entries(ways)) {
+        const key = `${at} ${way}`;
+        if (ttlMs !== null) await level.put(key, '-1', { ttlMs });
+        await add(key);
+        const { expiresMs = Infinity } = (await level.getEntry(key)) ?? { expiresMs: 0 };
+        assert.is(Math.round((expiresMs - Date.now()) / hourMs), hours, key);
       }
-      assert.equal([await expiryOf(a), await expiryOf(b)], [first, undefined]);
-    }
-    await all([db.increment(c, 1, { expiresMs: first + 5 }), db.increment(c, 1, { ttlMs: 1 })]);
-    assert.is(await expiryOf(c), first + 5);
+    });
+    await all(checks);
+  },
+
+  'of calls in flight together, the first with a TTL of its own sets it': async (trial) => {
+    const level = trial.db.sublevel(trial.prefix, { ttlMs: hourMs });
+    const expiresMs = Date.now() + 9 * hourMs;
+    await level.put('a', '0', { ttlMs: Infinity });
+    const { signal } = new AbortController();
+    const calls = [{ signal }, {}, { ttlMs: hourMs }, {}, { expiresMs }];
+    assert.equal(await all(calls.map((one) => level.increment('a', 1, one))), [1, 2, 3, 4, 5]);
+    assert.ok(((await level.getEntry('a'))?.expiresMs ?? Infinity) < expiresMs);
   },
 
   'an expired counter begins again': async ({ db, keys: [a, b] }) => {

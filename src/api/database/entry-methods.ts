@@ -30,7 +30,7 @@ export interface EntryOptions extends KeyOptions {
 
 export interface UpdateOptions extends EntryOptions, Lifetime, WriteConditions {}
 
-/** `ttlMs` and `expiresMs` apply only if the call creates the key. */
+/** `ttlMs` and `expiresMs` apply to a counter that is new or has no expiry. */
 export interface IncrementOptions extends EntryOptions, Lifetime, Pick<WriteConditions, 'lease'> {}
 
 export interface EntryMethods<K, V> {

@@ -364,10 +364,13 @@ export class Transaction<K = string, V = string> {
     const stored = await (read as Promise<Buffer | undefined>).catch(asNoCounter);
     const planned = planIncrement(increment, stored, undefined);
     if (typeof planned === 'string') throw incrementRefused(increment, planned);
+    const isTimed = ttlMs !== undefined || expiresMs !== undefined;
+    const takesExpiry =
+      stored === undefined || (isTimed && this.#attempt.expiryOf(increment.key) === undefined);
     await this.#run.writes.write(
       this.#level as AnyLevel,
       [{ type: 'put', key: key(), value: asValue(planned.sum) }],
-      stored === undefined ? options : this.#keepingExpiry(increment.key, untimed),
+      takesExpiry ? options : this.#keepingExpiry(increment.key, untimed),
       callOptions.increment,
       call,
     );

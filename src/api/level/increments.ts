@@ -38,6 +38,8 @@ import { abortable, type BeforeSend, noSignal, type SignalOptions } from './sign
 export interface IncrementCall extends Lifetime, SignalOptions {
   readonly key: Uint8Array;
   readonly by: number;
+  /** `ttlMs` is the default of a sublevel, from which a stored counter may be exempt. */
+  readonly isDefaultTtl?: boolean;
 }
 
 type CountingStore = Pick<
@@ -80,16 +82,12 @@ export class Increments {
       const { immediate, order } = this.#store;
       // A signal may still stop the write after its call.
       if (immediate !== undefined && sending === noSignal && order.isNext([call.key])) {
-        const proposed = immediate.increment(this.#timed(call, call.by));
+        const proposed = immediate.increment(timedIncrement(call, call.by, this.#clock));
         if (proposed !== null) return proposed;
       }
       const result = this.#enqueue(call, sending);
       return this.#store.bounded?.(result, 'write') ?? result;
     });
-  }
-
-  #timed(call: IncrementCall, by: number): Increment {
-    return { key: call.key, by, expiresMs: expiryOf(call, this.#clock) };
   }
 
   #enqueue(call: IncrementCall, sending: BeforeSend): Promise<number> {
@@ -157,7 +155,7 @@ export class Increments {
       const [first] = some;
       if (first === undefined) return;
       const total = some.reduce((sum, { call }) => sum + call.by, 0);
-      const outcome = await this.#send(this.#timed(first.call, total), operations);
+      const outcome = await this.#send(timedIncrement(first.call, total, this.#clock), operations);
       if (typeof outcome === 'number') {
         let sum = outcome - total;
         for (const member of some) {
@@ -168,7 +166,7 @@ export class Increments {
         for (const member of some) await send([member]);
       } else for (const member of some) fail(member, incrementRefused(member.call, outcome));
     };
-    // A value that is created expired is absent again for the next increment.
+    // A value that is written expired is absent again for the next increment.
     const expiresMs = members[0]?.call.expiresMs ?? Number.POSITIVE_INFINITY;
     if (expiresMs > this.#clock.wallMs()) await send(members);
     else for (const member of members) await send([member]);
@@ -194,8 +192,26 @@ export class Increments {
   }
 }
 
+/** Turns the TTL of a call into a point in time. `by` is its amount, or the total of its group. */
+export function timedIncrement(
+  call: IncrementCall,
+  by: number,
+  clock: Pick<Clock, 'wallMs'>,
+): Increment {
+  const expiresMs = expiryOf(call, clock);
+  return {
+    key: call.key,
+    by,
+    expiresMs,
+    addsExpiry: expiresMs !== undefined && !call.isDefaultTtl,
+  };
+}
+
 function fitsGroup(call: IncrementCall, { first, total }: IncrementGroup): boolean {
-  const hasLifetime = call.ttlMs === first.ttlMs && call.expiresMs === first.expiresMs;
+  const hasLifetime =
+    call.ttlMs === first.ttlMs &&
+    call.expiresMs === first.expiresMs &&
+    call.isDefaultTtl === first.isDefaultTtl;
   return hasLifetime && call.by * total >= 0 && Number.isSafeInteger(total + call.by);
 }
 

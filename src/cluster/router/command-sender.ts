@@ -118,7 +118,11 @@ export class CommandSender {
     const after = session.committed;
     let refusal: unknown;
     const name = `${this.#owner?.() ?? ''}${service.group}-${session.id}-${sequence}`;
-    const answer = service.command({ session: session.id, sequence, name }, command);
+    const number = { session: session.id, sequence, name };
+    const answer =
+      command.kind === 'increment' && command.addsExpiry
+        ? service.expiringIncrement(number, command)
+        : service.command(number, command);
     answer.catch((error: unknown) => {
       if (isThemisError(error) && errorCodes[error.code].outcome !== 'unknown') refusal = error;
     });

@@ -279,7 +279,7 @@ export class RoutedStore implements DataStore {
     return this.#followed.call(() => {
       const [shard, ...others] = touched.map(({ key }) => this.shardOf(key));
       if (shard === undefined || others.some((one) => one !== shard)) return declined();
-      // A leader below level 6 takes no commands.
+      // A leader below level 6 takes no commands, and one of level 6 no `expiringIncrement`.
       return orIfUnknown(this.routeTo(shard).commands.send(command, sending), declined);
     });
   }

@@ -13,6 +13,7 @@
  *   3, 4   0.3.0    all fields
  *   5      0.4.0    all fields
  *   6      0.5.0    all fields
+ *   7      0.6.0    all fields
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, bodyOf } from '../../runtime/codec/index.js';
@@ -20,7 +21,7 @@ import { packageVersion } from '../../runtime/io/index.js';
 import { greetingOf, type PeerRelease } from '../frames/index.js';
 
 /** Rises with each release that adds a call, or a format that all nodes must read. */
-export const featureLevel = 6;
+export const featureLevel = 7;
 
 /** The version of the releases whose greeting has none. */
 const firstVersion = '0.1.0';

@@ -53,6 +53,9 @@ export function serveStore(
       increment: (key, expiresMs, beside, by) => {
         return incrementAtOnce(store, { key, by, expiresMs }, beside);
       },
+      expiringIncrementAtOwner: (key, expiresMs, beside, by) => {
+        return incrementAtOnce(store, { key, by, expiresMs, addsExpiry: true }, beside);
+      },
       countSagas: (counts) => addSagaCounts(store.sagaMeter, counts),
       ask: ({ name, argument }) => {
         if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);

@@ -25,7 +25,7 @@ import type {
   StoreEntry,
 } from '../../storage/state/index.js';
 import type { ChangeFeed, ChangePage } from '../watch/index.js';
-import type { WriteOperation } from '../writes/index.js';
+import type { Increment, WriteOperation } from '../writes/index.js';
 import type { CommandAnswer, CommandNumber, CommandSession, ShardCommand } from './commands.js';
 import type { NodeCoordinator } from './coordinator.js';
 import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.js';
@@ -146,6 +146,8 @@ export interface ShardService {
    * THEMIS_OUTCOME_UNKNOWN nothing is written.
    */
   command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer>;
+  /** The command of an increment with `addsExpiry`, which `command` does not send. */
+  expiringIncrement(number: CommandNumber, increment: Increment): Promise<CommandAnswer>;
   /** With `keysOnly`, a value may be `omittedValue`. `pace` slices a read at a held version. */
   getMany(
     keys: readonly Uint8Array[],

@@ -8,8 +8,10 @@ export interface Increment {
   readonly key: Uint8Array;
   /** A safe integer. */
   readonly by: number;
-  /** Applies only if the key has no value. Undefined for never. */
+  /** The expiry of a new counter. Undefined for never. */
   readonly expiresMs: number | undefined;
+  /** A stored counter without an expiry gets `expiresMs`, too. */
+  readonly addsExpiry?: boolean;
 }
 
 /** After a refusal nothing is written. */
@@ -34,7 +36,7 @@ const digitsMax = 22;
 
 /** `stored` is the key's unexpired value, and `storedExpiresMs` its expiry, undefined for never. */
 export function planIncrement(
-  { key, by, expiresMs }: Increment,
+  { key, by, expiresMs, addsExpiry = false }: Increment,
   stored: Uint8Array | undefined,
   storedExpiresMs: number | undefined,
 ): PlannedIncrement | IncrementRefusal {
@@ -43,8 +45,14 @@ export function planIncrement(
   const sum = old + by;
   if (!Number.isSafeInteger(sum)) return 'overflow';
   const value = Buffer.from(String(sum), 'latin1');
-  const kept = stored === undefined ? expiresMs : storedExpiresMs;
-  return { sum, put: { type: 'put', key, value, expiresMs: kept } };
+  const takesExpiry = stored === undefined || (addsExpiry && storedExpiresMs === undefined);
+  const put = {
+    type: 'put',
+    key,
+    value,
+    expiresMs: takesExpiry ? expiresMs : storedExpiresMs,
+  } as const;
+  return { sum, put };
 }
 
 /** The number in a stored value. */

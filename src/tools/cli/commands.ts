@@ -117,7 +117,10 @@ const increment = dataCommand('increment', async () => (await import('./value.js
     { name: 'amount', description: 'an integer (default: 1)', isOptional: true },
   ],
   flags: [
-    { ...ttlFlag, description: 'milliseconds until a new counter expires (default: never)' },
+    {
+      ...ttlFlag,
+      description: 'milliseconds until the counter expires, unless it has a TTL already',
+    },
     keyEncodingFlag,
   ],
   examples: [

@@ -131,6 +131,7 @@ test('increments at several nodes add up, and a repeat returns its first sum', a
 
     for (const idempotencyKey of [undefined, 'brief']) {
       const key = `brief ${idempotencyKey}`;
+      await add(1, { key: bytes(key) });
       await add(0, { key: bytes(key), ttlMs: 1, idempotencyKey });
       while ((await get(channelAt(1), key)) !== 'undefined');
     }

@@ -243,6 +243,7 @@ function shard(recorder: Recorder): never {
       committed: 301,
       outcome: commandOutcomes[sequence - 1],
     }),
+    expiringIncrement: gives({ committed: 301, outcome: { kind: 'written', result: -3 } }),
     hold: gives(300),
     release: ignores,
     pause: async () => recorder.stub('paused', paused),

@@ -108,6 +108,8 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   joinShards: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
   keyOfValue: 'manifest:<manifest>',
   command: 'writeSession:200 transaction:"a" <c> <a> <b> <n>',
+  expiringIncrement: 'writeSession:200 transaction:"a" <n>',
+  expiringIncrementAtOwner: '<count> <receipt>',
 };
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {

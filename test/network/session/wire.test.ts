@@ -473,6 +473,14 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
       );
     },
     'the key of a value': () => node.keyOfValue(b('manifest')),
+    'an expiring increment': () => {
+      const number = { session: 200, sequence: 5, name: 'a' };
+      return shard.expiringIncrement(number, { key: b('n'), by: -3, expiresMs: 5_000 });
+    },
+    'an expiring increment at the owner': () => {
+      const receipt = { type: 'del', key: b('receipt') } as const;
+      return caller.call(methods.expiringIncrementAtOwner, b('count'), 5_000, [receipt], -3);
+    },
   };
   const release = keepProcessAlive();
   try {

@@ -295,6 +295,23 @@ test('a leader without commands gets transactions, and reports the outcome of a 
     assert.equal(cluster.wait(outcomeOf(db.put('count', '', ifAbsent))), 'THEMIS_VERSION_CONFLICT');
   }));
 
+test('a counter gets its TTL by one call, or by a transaction at a leader without that call', () =>
+  withOneShard((cluster) => {
+    const { db } = cluster;
+    const keys = ['current', 'earlier'];
+    cluster.wait(Promise.all(keys.map((key) => db.increment(key))));
+    const expire = (key: string) => db.increment(key, 1, { ttlMs: 60_000 });
+    assert.equal(
+      callsOf(cluster, () => expire('current')),
+      1,
+    );
+    const lacking = () => Promise.reject(new ThemisError('THEMIS_CALL_UNKNOWN', 'It is earlier.'));
+    Object.assign(leaderService(cluster), { expiringIncrement: lacking });
+    assert.equal(cluster.wait(expire('earlier')), 2);
+    assert.equal(cluster.wait(db.increment('earlier')), 3);
+    for (const key of keys) assert.ok(cluster.wait(db.getEntry(key))?.expiresMs, key);
+  }));
+
 test('a signal aborts a command until it is sent', () =>
   withOneShard((cluster) => {
     const abortedAfter = (ms: number, key: string) => {

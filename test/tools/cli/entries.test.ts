@@ -57,12 +57,7 @@ test('a value comes from the command line, a file or stdin, and comes out unchan
 test('increment prints the sum, and refuses a value that is no integer', async () => {
   const machine = await machineWith({ text: 'x' });
   const run = (...words: string[]) => machine.run(['increment', ...words, ...inStore]);
-  const steps = [
-    ['n', '--ttl-ms', '60000'],
-    ['n', '10'],
-    ['n', '-14'],
-    ['n', '0', '--json'],
-  ];
+  const steps = [['n'], ['n', '10', '--ttl-ms', '60000'], ['n', '-14'], ['n', '0', '--json']];
   const printed = [];
   for (const words of steps) printed.push((await run(...words)).out);
   assert.equal(printed, ['1\n', '11\n', '-3\n', '{"key":"n","value":-3}\n']);

@@ -59,6 +59,7 @@ import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
 import {
+  type Increment,
   throttledBytes,
   type WriteOperation,
   type WriteThrottle,
@@ -159,6 +160,10 @@ export class ReplicaService implements ShardService {
     const answer = this.#command(number, command);
     const delayed = this.#throttle?.delayAnswer(throttledBytes(written), answer);
     return this.#calls.end(kind, beganMs, delayed ?? answer, written);
+  }
+
+  expiringIncrement(number: CommandNumber, increment: Increment): Promise<CommandAnswer> {
+    return this.command(number, { ...increment, kind: 'increment', addsExpiry: true });
   }
 
   async #command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer> {

@@ -174,6 +174,7 @@ export const operationsWithManifests = withManifests(
 export const commandNumber = argument(commands.commandNumber, ({ session, name }) => {
   return [...named('writeSession', session), ...named('transaction', name)];
 });
+export const increment = argument(commands.increment, ({ key }) => [keyTarget(key)]);
 export const command = argument(commands.command, (one) => {
   if (one.kind === 'increment') return [keyTarget(one.key)];
   return [...one.conditions.map(({ key }) => readTarget(key)), ...operationTargets(one.operations)];

@@ -8,6 +8,7 @@ import type {
   CommandSession,
   ShardCommand,
 } from '../../../store/contract/index.js';
+import type { Increment } from '../../../store/writes/index.js';
 import { expiry } from './codecs.js';
 import { conditions, copiedOperations, transactionName } from './commit-codecs.js';
 
@@ -29,10 +30,19 @@ export const commandNumber = fields<CommandNumber>({
 });
 export const commandSession = fields<CommandSession>({ session: varint, committed: varint });
 
-export const command = kindsOf<ShardCommand>(
+/** The number of the call stands for `addsExpiry`. */
+type SentIncrement = Omit<Increment, 'addsExpiry'>;
+type SentCommand =
+  | Exclude<ShardCommand, Increment>
+  | ({ readonly kind: 'increment' } & SentIncrement);
+
+const incrementFields = { key: bytes, by: integer, expiresMs: expiry };
+export const increment = fields<SentIncrement>(incrementFields);
+
+export const command = kindsOf<SentCommand>(
   {
     writeIf: { conditions, operations: copiedOperations, wantsVersion: flag },
-    increment: { key: bytes, by: integer, expiresMs: expiry },
+    increment: incrementFields,
   },
   0,
   unknownKind,

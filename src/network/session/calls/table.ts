@@ -272,6 +272,14 @@ export const methods = {
     jsonAnswer<number | false | null>(),
     { ...isWrite, since: 6 },
   ),
+  /** `increment` with `addsExpiry`. */
+  expiringIncrementAtOwner: row(
+    56,
+    owner,
+    [a.keyView, expiry, a.operations, plain(json<number>())],
+    jsonAnswer<number | false | null>(),
+    { ...isWrite, since: 7 },
+  ),
   clear: row(43, owner, [plain(c.countLimit), point, range], done, isWrite),
   has: row(44, owner, [point, a.lastKeyView], c.yesOrNo),
   /** Answers null if memory cannot. */
@@ -320,6 +328,18 @@ export const methods = {
     load: 'write',
     binds: 'shard.command',
   }),
+  expiringIncrement: row(
+    166,
+    both.inside,
+    [shard, a.commandNumber, a.increment],
+    answerOf(commandAnswer),
+    {
+      ...writes,
+      since: 7,
+      load: 'write',
+      binds: 'shard.expiringIncrement',
+    },
+  ),
 
   // Reads that followers witness: see router/witnessed-reads.ts.
   readKey: row(137, read.lookup, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
