@@ -457,6 +457,15 @@ export const adapters: Topic = {
     assert.is(await sessions.get('a'), undefined);
   },
 
+  'a Keyv may change its namespace, but not that of another Keyv': async ({ db, prefix }) => {
+    const store = new KeyvThemis(db, { name: prefix }).on('error', () => undefined);
+    const first = new Keyv({ store, throwOnErrors: true });
+    first.namespace = 'prices';
+    await first.set('tea', 3);
+    await refused('THEMIS_CONFIG_INVALID', async () => new Keyv({ store, namespace: 'tokens' }));
+    assert.is(await first.get('tea'), 3);
+  },
+
   "Keyv's namespaces share no key": async ({ db, prefix }) => {
     const [one, other] = ['a', 'a:b'].map(
       (namespace) =>

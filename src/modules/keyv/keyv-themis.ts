@@ -1,6 +1,7 @@
 /** Keyv's entries, in one sublevel with the keys `[namespace, key]`. */
 import { EventEmitter } from 'node:events';
 import type { SublevelOf } from '../../api/database/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import { type AnyDatabase, cborEncoding, checkName, optionsAmong } from '../common/index.js';
 
 type EntryKey = [namespace: string, key: string];
@@ -17,8 +18,10 @@ const ttlMsMax = 2 ** 41;
 export class KeyvThemis extends EventEmitter {
   /** Keyv offers `iterator` only for the dialects that it knows. */
   readonly opts = { dialect: 'etcd', url: '' };
-  namespace: string | undefined;
   readonly #entries: SublevelOf<unknown, EntryKey, unknown>;
+  #namespace: string | undefined;
+  /** The listeners of `error` when the namespace was last set. Each Keyv adds one. */
+  #listeners = 0;
   #isKeyv6 = false;
 
   /** `name` is that of the sublevel. Default `keyv`. */
@@ -30,8 +33,27 @@ export class KeyvThemis extends EventEmitter {
     this.#entries = db.sublevel<EntryKey, unknown>(name, encodings as object);
   }
 
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  /** Throws THEMIS_CONFIG_INVALID for a second Keyv, which would move the first into its namespace. */
+  set namespace(namespace: string | undefined) {
+    const listeners = this.listenerCount('error');
+    const isOtherKeyv = this.#listeners > 0 && listeners > this.#listeners;
+    if (isOtherKeyv && namespace !== this.#namespace) {
+      throw invalid(
+        'A Keyv with another namespace uses this adapter; give each Keyv a new KeyvThemis.',
+      );
+    }
+    this.#namespace = namespace;
+    this.#listeners = listeners;
+  }
+
   /** Only Keyv 6 reads this. Without `expires`, it passes TTLs as Keyv 5 does. */
   get capabilities(): { readonly expires: false } {
+    // Keyv 6 is about to add its listener, and without a namespace it calls no setter.
+    if (!this.#isKeyv6) this.#listeners = this.listenerCount('error') + 1;
     this.#isKeyv6 = true;
     return { expires: false };
   }
