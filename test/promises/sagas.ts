@@ -506,6 +506,7 @@ export const sagas: Topic = {
       register({ name: '' }),
       register({ run: wrong('text') }),
       register({ attemptsMax: 0 }),
+      register({ isPivot: wrong('false') }),
       register({ timeoutMs: 0.5 }),
       () => db.registerSaga(`${prefix}bad`, wrong<never>(undefined)),
       () => saga(db, '', {}),

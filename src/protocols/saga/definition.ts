@@ -108,6 +108,7 @@ function checkedStep<Tx>(where: string, step: AnyStep<Tx>): CheckedStep<Tx> {
       `In ${where}, ${name} is ${String(value)}; give a whole number from 1 to ${timeoutMsMax}.`,
     );
   }
+  if (typeof isPivot !== 'boolean') throw invalid(`In ${where}, isPivot must be true or false.`);
   const plan = { name: step.name, attemptsMax, isPivot, isCompensated };
   return { ...plan, timeoutMs, run: run.bind(step), compensate: compensate?.bind(step) };
 }
