@@ -3,9 +3,9 @@
  * rules of Windows and their sources.
  */
 import { dirname } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { codeOf } from '../../base/index.js';
 import { unlessRefused } from '../system-failure.js';
+import { setTimeout } from '../time/real-timers.js';
 import type { FileSystem } from './file-system.js';
 import { withFile } from './transfer.js';
 
@@ -44,7 +44,7 @@ export async function whenReleased<T>(call: () => Promise<T>, mayBeHeld = hasHel
       return await call();
     } catch (error) {
       if (!isWindows || retry > heldRetries.maxRetries || !mayBeHeld(error)) throw error;
-      await setTimeout(retry * heldRetries.retryDelay);
+      await new Promise<void>((resolve) => setTimeout(resolve, retry * heldRetries.retryDelay));
     }
   }
 }

@@ -64,4 +64,29 @@ test('the real functions are found behind fakes that were there first', async ()
   }
 });
 
+test('timers work although node:test mocked them before the import', async () => {
+  mock.timers.enable();
+  const copy = new URL('../../../../src/runtime/io/time/real-timers.js?mocked', import.meta.url);
+  const timers: Pick<
+    typeof globalThis,
+    `${'set' | 'clear'}${'Timeout' | 'Interval'}` | 'setImmediate'
+  > = await import(copy.href);
+  const check = async (): Promise<void> => {
+    const fired: string[] = [];
+    timers.clearTimeout(timers.setTimeout(() => fired.push('a cleared timer'), 1));
+    await new Promise<void>((resolve) => timers.setImmediate(resolve));
+    await new Promise<void>((resolve) => timers.setTimeout(resolve, 2));
+    await new Promise<void>((resolve) => {
+      const interval = timers.setInterval(() => {
+        if (fired.push('interval') < 2) return;
+        timers.clearInterval(interval);
+        resolve();
+      }, 1);
+    });
+    assert.equal(fired, ['interval', 'interval']);
+  };
+  await check().finally(() => mock.timers.reset());
+  await check();
+});
+
 test.run();
