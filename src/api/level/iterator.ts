@@ -39,6 +39,7 @@ interface GeneralIterator extends CountingIterator {
 }
 
 type LoopStep = IteratorResult<unknown, void>;
+type LoopGenerator = AsyncGenerator<unknown, void>;
 
 /** The methods that all three classes of abstract-level inherit. */
 const general: GeneralIterator = Reflect.get(AbstractIterator as object, 'prototype');
@@ -244,11 +245,27 @@ export function cursorIterator(level: object, scan: IteratorScan): object {
   return new classes[scan.name](level as AnyLevel, scan);
 }
 
+/**
+ * The generator that `prototype` makes for an iterator. abstract-level closes the iterator in a
+ * `finally`, which never runs if the generator is ended before its first `next`.
+ */
+export function closingLoop(
+  iterator: Pick<GeneralIterator, 'close'>,
+  prototype: AsyncIterable<unknown>,
+): LoopGenerator {
+  const generator = prototype[Symbol.asyncIterator].call(iterator) as LoopGenerator;
+  const { return: leave, throw: fail } = generator;
+  const close = () => iterator.close();
+  generator.return = (value) => leave.call(generator, value).finally(close);
+  generator.throw = (error) => fail.call(generator, error).finally(close);
+  return generator;
+}
+
 /** Speeds up `for await`: an item that is in memory is returned without a step of the generator. */
 class ReadyItems implements AsyncIterableIterator<unknown> {
   readonly #scan: StagedScan;
   /** abstract-level's, from its first step on. */
-  #generator: AsyncGenerator<unknown, void> | null = null;
+  #generator: LoopGenerator | null = null;
   /** Steps of the generator that have not settled; later items must not overtake them. */
   #steps = 0;
   #loop: 'new' | 'running' | 'ended' = 'new';
@@ -292,21 +309,13 @@ class ReadyItems implements AsyncIterableIterator<unknown> {
     return this.#loop === 'ended';
   }
 
-  /** A generator that has not started would not close its iterator. */
-  #leave(end: (generator: AsyncGenerator<unknown, void>) => Promise<LoopStep>): Promise<LoopStep> {
-    const mustClose = this.#loop === 'running' && this.#generator === null;
+  #leave(end: (generator: LoopGenerator) => Promise<LoopStep>): Promise<LoopStep> {
     this.#loop = 'ended';
-    return mustClose ? this.#scan.iterator.close().then(() => this.#step(end)) : this.#step(end);
+    return this.#step(end);
   }
 
-  async #step(
-    step: (generator: AsyncGenerator<unknown, void>) => Promise<LoopStep>,
-  ): Promise<LoopStep> {
-    const { iterator } = this.#scan;
-    this.#generator ??= general[Symbol.asyncIterator].call(iterator) as AsyncGenerator<
-      unknown,
-      void
-    >;
+  async #step(step: (generator: LoopGenerator) => Promise<LoopStep>): Promise<LoopStep> {
+    this.#generator ??= closingLoop(this.#scan.iterator, general);
     this.#steps++;
     try {
       const result = await step(this.#generator);
