@@ -3,6 +3,7 @@ import { deepStrictEqual } from 'node:assert';
 import * as assert from 'uvu/assert';
 import * as valibot from 'valibot';
 import { z } from 'zod';
+import { encodeTuple } from '../../src/api/level/index.js';
 import { type ThemisError, typed } from '../../src/index.js';
 import {
   assertIndexes,
@@ -384,8 +385,10 @@ export const collections: Topic = {
   }) => {
     const items = await openItems(db, prefix, itemIndexes);
     await items.putMany(times(4, (id) => ({ id, owner: 'o', code: `c${id}`, tags: ['t'] })));
-    const raw = db.sublevel<number[], string>(`$${prefix}`, { keyEncoding: 'tuple' });
-    for (const [id, value] of ['', '{"id":1}', large].entries()) await raw.put([id], value);
+    const keyOf = (id: number) => Buffer.concat([Buffer.from(`!$${prefix}!`), encodeTuple([id])]);
+    for (const [id, value] of ['', '{"id":1}', large].entries()) {
+      await db.put(keyOf(id), value, { keyEncoding: 'buffer' });
+    }
     await refused('LEVEL_DECODE_ERROR', items.get([0]));
     await items.put({ id: 0, owner: 'p', code: 'c0', tags: [] });
     await db.transaction((tx) => tx.in(items).del([1]));

@@ -1,6 +1,6 @@
 /** Errors and warnings lead to their cause, and a new sublevel needs no wait. */
 import * as assert from 'uvu/assert';
-import { marked, refused, type Topic, wrong } from './trial.js';
+import { marked, refused, type Topic } from './trial.js';
 
 const messageOf = (work: Promise<unknown>) =>
   work.then(
@@ -69,35 +69,19 @@ export const explanations: Topic = {
     if (meant('getSync') === 'works') assert.is(level().getSync('a'), 'v');
   },
 
-  'bounds that their encoding would garble are refused': async ({ db, prefix }) => {
-    for (const range of [{ gte: [1, 2] }, { gte: 9, lt: 10 }]) {
-      await refused('THEMIS_CONFIG_INVALID', db.sublevel(prefix).count(wrong(range)));
+  'a sublevel stays closed, however soon after its creation it closes': async ({ db, prefix }) => {
+    for (const ticks of [0, 1, 2, 3, 4, 5, 6]) {
+      for (const reopens of [false, true]) {
+        const level = db.sublevel(prefix);
+        for (let left = ticks; left > 0; left--) await undefined;
+        await Promise.all([reopens && level.open(), level.close()]);
+        await db.has(prefix);
+        assert.is(level.status, 'closed', `after ${ticks} microtasks`);
+        await refused('LEVEL_DATABASE_NOT_OPEN', level.put('a', 'v'));
+        await level.open();
+        await level.put('a', 'v');
+      }
     }
-  },
-
-  'a sublevel that does not inherit its encoding says so once': marked(
-    { forms: ['plain'] },
-    async ({ db, prefix }) => {
-      const parent = db.sublevel(prefix, { valueEncoding: 'json' });
-      const put = (options: object, value: unknown) =>
-        parent.sublevel('s', options).put('a', wrong<never>(value));
-      const warnings = (work: () => Promise<unknown>) =>
-        warningsOf('THEMIS_ENCODING_MISSING', work);
-      assert.equal(
-        await warnings(() => put({}, 'text').then(() => put({ valueEncoding: 'utf8' }, 1))),
-        [],
-      );
-      assert.match(
-        (await warnings(() => put({}, 1).then(() => put({}, 2)))).join('|'),
-        /^[^|]*valueEncoding[^|]*$/,
-      );
-    },
-  ),
-
-  'such a sublevel takes a prefix': async ({ db, prefix }) => {
-    const level = db.sublevel(prefix, { valueEncoding: 'json' }).sublevel('s');
-    await Promise.all(['a1', 'b1'].map((key) => level.put(key, 'v')));
-    assert.equal(await level.keys({ prefix: 'a' }).all(), ['a1']);
   },
 
   'a write beside tx is a warning in memory': marked(

@@ -148,7 +148,7 @@ export const queues: Topic = {
   'a job that outlasts its claim runs once, and a stop waits for it': alone(async (trial) => {
     const { db, prefix } = trial;
     const queue = openQueue<number>(db, prefix, { claimMs: 100, attemptsMax: 1 });
-    const slots = db.sublevel([`$$queue{${prefix}}`, 'slots']);
+    const slots = { prefix: `!$$queue{${prefix}}!!slots!` };
     const release = gate();
     let runs = 0;
     const handle = async () => {
@@ -162,7 +162,7 @@ export const queues: Topic = {
     const claims = new Set<string>();
     await until(
       'the claim is renewed',
-      async () => claims.add(String(await slots.keys().all())).size > 3,
+      async () => claims.add(String(await db.keys(slots).all())).size > 3,
     );
     const stopped = all(workers.map((worker) => worker.close()));
     release.open();

@@ -19,6 +19,7 @@ import { leases } from './leases.js';
 import { migrations } from './migrations.js';
 import { mistakes } from './mistakes.js';
 import { adapters, queues } from './modules.js';
+import { names } from './names.js';
 import { options } from './options.js';
 import { patterns, shortLived } from './patterns.js';
 import { ranges } from './ranges.js';
@@ -75,6 +76,7 @@ export const topics = Object.entries({
   'bad input': badInput,
   mistakes,
   explanations,
+  names,
   ranges,
   patterns,
   collections,

@@ -22,7 +22,12 @@ export type { CompactOptions, CountOptions, RangeOptions } from './range-methods
 export { RemoteThemis } from './remote-themis.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
-export type { NestedSublevels, SublevelMethods, SublevelOf } from './sublevel.js';
+export {
+  type NestedSublevels,
+  reservedSublevel,
+  type SublevelMethods,
+  type SublevelOf,
+} from './sublevel.js';
 export { entryUsage, type ProgressOptions, type RepairOptions, Themis } from './themis.js';
 export type {
   Transaction,

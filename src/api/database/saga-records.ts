@@ -12,7 +12,7 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { isBytes, latin1 } from '../../runtime/base/index.js';
+import { isBytes, latin1, utf8Bytes } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.js';
@@ -24,7 +24,7 @@ import type { Transaction } from './transaction.js';
 
 const pageRecords = 256;
 
-const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, Buffer.from(name)]);
+const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, utf8Bytes(name)]);
 
 /** As sublevel-keys.ts stores the record in the sublevel with this prefix. */
 function storedKeyOf(prefix: string, name: string): Buffer {

@@ -4,6 +4,7 @@ import {
   type AbstractBatchOperation,
   type AbstractBatchOptions,
   type AbstractDeferOptions,
+  AbstractLevel,
   type AbstractOpenOptions,
   type AbstractPutOptions,
   type AbstractResource,
@@ -22,6 +23,7 @@ import {
   callOptions,
   chainedBatch,
   directScan,
+  endOfSublevel,
   entryFormOf,
   forParent,
   forwarded,
@@ -40,7 +42,7 @@ import {
   type StreamOptions,
   versionOfWrite,
   withEncodings,
-  withWarningDefaults,
+  withStrictDefaults,
   writeEvents,
 } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
@@ -137,10 +139,21 @@ interface RootDatabase<K, V>
 /** Events that show whether a sublevel closes and opens with its parent. */
 const statusEvents: readonly string[] = ['opening', 'open', 'closing', 'closed'];
 
-const base: { _open(options: object): Promise<void>; _close(): Promise<void> } = Reflect.get(
+const base: Record<'_open' | '_clear', (options: object) => Promise<void>> &
+  Record<`_${ScanName}`, (options: object) => object> & { _close(): Promise<void> } = Reflect.get(
   AbstractSublevel,
   'prototype',
 ) as never;
+
+/** A bound that `prefixKey` replaces by the end of the sublevel. */
+const afterLastKey = Buffer.alloc(0);
+
+/** Without an upper bound, abstract-level includes the parent's key that follows the sublevel. */
+function withEnd(options: object): object {
+  const range: { lt?: unknown; lte?: unknown } = options;
+  if (range.lte === undefined) range.lt ??= afterLastKey;
+  return range;
+}
 
 /**
  * Invariants:
@@ -170,6 +183,8 @@ export class ThemisSublevel<Parent, K, V>
   #isNew = true;
   /** Set if the first open was skipped. Settles after the hooks and events of that open. */
   #announced: Promise<void> | null = null;
+  /** Counts the calls of `close`. */
+  #closes = 0;
 
   constructor(
     parent: Parent,
@@ -180,7 +195,7 @@ export class ThemisSublevel<Parent, K, V>
   ) {
     const { ttlMs } = options;
     checkTtl(ttlMs);
-    super(parent, name, withEncodings(withWarningDefaults(parent as AnyLevel, options)));
+    super(parent, name, withEncodings(withStrictDefaults(parent as AnyLevel, options)));
     addEncodings(this, options);
     this.#root = root as RootDatabase<K, V>;
     this.#running = running;
@@ -204,15 +219,28 @@ export class ThemisSublevel<Parent, K, V>
     // abstract-level's own calls set `passive`. A caller's open is ordered with its closes.
     if (options?.passive === undefined) this.#isNew = false;
     else this.#skipOpen();
-    const announced = this.#announced;
-    if (announced !== null) return announced.then(() => this.open(options));
+    const closes = this.#closes;
+    // A delayed open must not undo a close that was called after it.
+    const delayed = (open: () => Promise<void>) => () =>
+      closes === this.#closes || options?.passive === true ? open() : undefined;
+    if (this.#announced !== null) return this.#announced.then(delayed(() => this.open(options)));
     const open = () => super.open(options as AbstractOpenOptions);
-    return this.status === super.status ? open() : this.#parent.open({ passive: true }).then(open);
+    if (this.status === super.status) return open();
+    return this.#parent.open({ passive: true }).then(delayed(open));
   }
 
   override close(): Promise<void> {
     this.#isNew = false;
+    this.#closes++;
     return super.close();
+  }
+
+  override prefixKey(key: string, format: 'utf8', local?: boolean): string;
+  override prefixKey(key: Buffer, format: 'buffer', local?: boolean): Buffer;
+  override prefixKey(key: Uint8Array, format: 'view', local?: boolean): Uint8Array;
+  override prefixKey(key: unknown, format: string, local?: boolean): unknown {
+    if (key === afterLastKey) return endOfSublevel(this.prefix);
+    return super.prefixKey(key as Buffer, format as 'buffer', local);
   }
 
   override attachResource(resource: AbstractResource): void {
@@ -372,6 +400,10 @@ export class ThemisSublevel<Parent, K, V>
     return forwarded(() => this.#parent.batch(operations, forParent(options)));
   }
 
+  _clear(options: object): Promise<void> {
+    return base._clear.call(this, withEnd(options));
+  }
+
   _iterator(options: object): object {
     return this.#scan('iterator', options);
   }
@@ -467,7 +499,7 @@ export class ThemisSublevel<Parent, K, V>
     if (direct !== null) return direct;
     // abstract-level reads through an iterator of the database, which lacks these encodings.
     const own = Object.assign(options, { entryForm: entryFormOf(options) });
-    return Reflect.get(Reflect.get(AbstractSublevel, 'prototype'), `_${name}`).call(this, own);
+    return base[`_${name}`].call(this, withEnd(own));
   }
 
   /** The options with which a method of the root database acts on this sublevel. */
@@ -484,7 +516,7 @@ function refuseClose(): never {
   throw closeRefusal;
 }
 
-/** Returns the options of a new sublevel. Throws THEMIS_CONFIG_INVALID. */
+/** Returns the options of a new sublevel. Throws THEMIS_CONFIG_INVALID and LEVEL_INVALID_PREFIX. */
 export function checkSublevel<T extends object>(
   parent: { readonly hooks: { readonly newsub: object } },
   name: unknown,
@@ -494,7 +526,32 @@ export function checkSublevel<T extends object>(
   if (names.length === 0 || names.some((one) => typeof one !== 'string')) {
     throw invalid('The name of a sublevel is a string, or an array of strings; give String(id).');
   }
-  return callOptions.sublevel.check(options, !Reflect.get(parent.hooks.newsub, 'noop'));
+  const checked = callOptions.sublevel.check(options, !Reflect.get(parent.hooks.newsub, 'noop'));
+  const separator = (checked as { separator?: string }).separator || '!';
+  for (const one of names as string[]) checkDistinctName(one, separator);
+  return checked;
+}
+
+function checkDistinctName(name: string, separator: string): void {
+  const refusal = (rule: string) =>
+    new ThemisError('LEVEL_INVALID_PREFIX', `${rule} Put names from users into tuple keys.`);
+  // abstract-level trims separators, so `a!` would be `a`.
+  if (name.includes(separator)) {
+    throw refusal(`The name of a sublevel cannot contain its separator ${separator}.`);
+  }
+  // At any depth: a database with the option `sublevel` has its collections below that sublevel.
+  if (separator === '!' && name.startsWith('$')) {
+    throw refusal('The names of sublevels that begin with $ belong to collections and queues.');
+  }
+}
+
+/** A sublevel of a collection or queue, whose name `sublevel()` refuses. */
+export function reservedSublevel<K, V>(
+  db: object,
+  name: string | string[],
+  options: { readonly keyEncoding: unknown; readonly valueEncoding: unknown },
+): SublevelOf<unknown, K, V> {
+  return Reflect.apply(AbstractLevel.prototype.sublevel, db, [name, options]);
 }
 
 /** The default time to live of a level. */

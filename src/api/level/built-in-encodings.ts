@@ -12,7 +12,6 @@ import {
   isBytes,
   keyAbovePrefix,
   utf8Bytes,
-  warnOnce,
 } from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
 import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
@@ -26,6 +25,8 @@ export interface BuiltInEncoding {
   /** abstract-level's name for the encoding over a store of Buffers. */
   readonly name: string;
   readonly format: 'buffer';
+  /** Whether it stores a number, a boolean or an id as its string. */
+  readonly storesText?: true;
   readonly encode: (data: unknown) => Buffer;
   readonly decode: (bytes: Buffer) => unknown;
   /** The keys that begin with a prefix. The bounds are new Buffers. */
@@ -54,23 +55,39 @@ export function spanFrom(low: Buffer): EncodedSpan {
 function raw(
   name: string,
   decode: BuiltInEncoding['decode'],
-  parse: (text: string) => Buffer = (text) => Buffer.from(text),
+  parse: (text: string) => Buffer = utf8Bytes,
 ): BuiltInEncoding {
   const encode = (data: unknown): Buffer => {
     if (typeof data === 'string') return parse(data);
     if (Buffer.isBuffer(data)) return data;
     if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
     if (hasText(data)) return parse(String(data));
-    const advice =
-      data instanceof Date
-        ? 'Give date.toISOString().'
-        : "Give a string or bytes, or set valueEncoding to 'json' (for a key: keyEncoding to " +
-          "'tuple' or 'json'). A sublevel does not inherit the encodings of its parent.";
-    throw invalid(`The encoding ${name.split('+')[0]} would destroy ${shown(data)}. ${advice}`);
+    throw noText(`The encoding ${name.split('+')[0]} would destroy`, data);
   };
-  const spanOf = (prefix: unknown): EncodedSpan =>
-    spanFrom(typeof prefix === 'string' ? parse(prefix) : Buffer.from(encode(prefix)));
-  return { name, format: 'buffer', encode, decode, spanOf };
+  const spanOf = (prefix: unknown): EncodedSpan => {
+    if (typeof prefix === 'string') return spanFrom(parse(prefix));
+    if (!differsFromItsString(prefix)) return spanFrom(Buffer.from(encode(prefix)));
+    throw invalid(
+      `The prefix is ${shown(prefix)}, but the keys are strings, of which '10' begins with '1'. ` +
+        "Give a string, or set keyEncoding to 'tuple'.",
+    );
+  };
+  return { name, format: 'buffer', storesText: true, encode, decode, spanOf };
+}
+
+function noText(what: string, data: unknown): Error {
+  const advice =
+    data instanceof Date
+      ? 'Give date.toISOString().'
+      : "Give a string or bytes, or set valueEncoding to 'json' (for a key: keyEncoding to " +
+        "'tuple' or 'json'). A sublevel does not inherit the encodings of its parent.";
+  return invalid(`${what} ${shown(data)}. ${advice}`);
+}
+
+/** Numbers, booleans and arrays sort, add and test differently from their strings. */
+export function differsFromItsString(data: unknown): boolean {
+  const type = typeof data;
+  return type === 'number' || type === 'bigint' || type === 'boolean' || Array.isArray(data);
 }
 
 /** Whether `String` keeps the content: true for a number, and for an id or a URL with `toString`. */
@@ -196,10 +213,7 @@ export function addEncodings(level: object, options: LevelEncodings): void {
   }
   for (const option of ['keyEncoding', 'valueEncoding'] as const) {
     const own = (level as EncodingLevel)[option]();
-    // Beside a `utf8` that warns, the other default is abstract-level's own.
-    const isDefault = (options?.[option] || 'utf8') === 'utf8' && !custom.includes('utf8');
-    const isWarning = Reflect.get(own, 'encode') === warningUtf8[option].encode;
-    if (isDefault || isWarning) Reflect.set(own, origin, utf8);
+    if (own.name === strictUtf8.name) Reflect.set(own, origin, utf8);
   }
   for (const [alias, name] of aliases) {
     if (custom.includes(alias)) continue;
@@ -218,37 +232,33 @@ export function isSameEncoding(one: object, other: object): boolean {
 }
 
 /**
- * The options of a sublevel. If it names no encoding while its parent has one, it gets a `utf8`
- * that warns when a number or the like becomes a string: the program expects it to inherit.
+ * Throws THEMIS_CONFIG_INVALID for a value of a transaction that would come back as a string: the
+ * next `value + 1` would append a digit. abstract-level's test suite forbids this check in `put`.
  */
-export function withWarningDefaults<T extends LevelEncodings>(
-  parent: EncodingLevel,
-  options: T,
-): T {
+export function checkKeepsType(encoding: object, value: unknown): void {
+  if (!differsFromItsString(value) || builtInOf(encoding)?.storesText !== true) return;
+  throw noText('A transaction or update would store a string in place of', value);
+}
+
+/** Its own name keeps `utf8` free for a call that asks for it. */
+const strictUtf8: BuiltInEncoding = {
+  ...utf8,
+  name: 'strict-utf8',
+  encode: (data) => {
+    if (typeof data === 'string' || ArrayBuffer.isView(data)) return utf8.encode(data);
+    throw noText('A sublevel without an encoding would store a string in place of', data);
+  },
+};
+
+/**
+ * The options of a sublevel. If it names no encoding while its parent has one, the program may
+ * expect it to inherit, so it gets a `utf8` that takes only strings and bytes.
+ */
+export function withStrictDefaults<T extends LevelEncodings>(parent: EncodingLevel, options: T): T {
   const own = { ...options };
   for (const option of ['keyEncoding', 'valueEncoding'] as const) {
-    const inherited = parent[option]();
-    const isWarned = Reflect.get(inherited, 'encode') === warningUtf8[option].encode;
-    if (options[option] || (builtInOf(inherited) === utf8 && !isWarned)) continue;
-    Object.assign(own, { [option]: warningUtf8[option] });
+    if (options[option] || parent[option]().commonName === 'utf8') continue;
+    Object.assign(own, { [option]: strictUtf8 });
   }
   return own;
 }
-
-function utf8ThatWarns(option: string): BuiltInEncoding {
-  const encode = (data: unknown): Buffer => {
-    const bytes = utf8.encode(data);
-    if (typeof data === 'string' || ArrayBuffer.isView(data)) return bytes;
-    const message =
-      `A sublevel without a ${option} turns a value of type ${typeof data} into a string. ` +
-      `It does not inherit its parent's encoding: give it one, such as 'json' or 'utf8'.`;
-    warnOnce('THEMIS_ENCODING_MISSING', message);
-    return bytes;
-  };
-  return { ...utf8, encode };
-}
-
-const warningUtf8 = {
-  keyEncoding: utf8ThatWarns('keyEncoding'),
-  valueEncoding: utf8ThatWarns('valueEncoding'),
-};

@@ -6,6 +6,7 @@
 import type { Transcoder } from 'abstract-level';
 import { invalid, ThemisError } from '../../runtime/base/index.js';
 import { overDefaults } from './batch-defaults.js';
+import { checkKeepsType } from './built-in-encodings.js';
 import type { EncodedOperation } from './checked-write.js';
 import {
   type AnyLevel,
@@ -77,7 +78,7 @@ class LevelPass {
     const own = given.map((one) => {
       // V8 adds properties to the result of a spread many times slower.
       const operation = this.#checked(Object.assign({}, options, one));
-      if (hook.noop) return this.#encoded(operation);
+      if (hook.noop) return this.#encodedOwn(operation);
       // A hook may change every field but these two.
       const { type, sublevel } = operation;
       try {
@@ -89,7 +90,7 @@ class LevelPass {
           error,
         );
       }
-      return this.#encoded(this.#checked({ ...operation, type, sublevel }));
+      return this.#encodedOwn(this.#checked({ ...operation, type, sublevel }));
     });
     return added.length === 0 ? own : [...own, ...added.map((one) => this.#encoded(one))];
   }
@@ -107,6 +108,13 @@ class LevelPass {
     present(operation.value, 'value');
     operation.valueEncoding = level.valueEncoding(operation.valueEncoding as 'utf8');
     return operation;
+  }
+
+  /** For the caller's operations. Those of a hook must work in a transaction as they do in `put`. */
+  #encodedOwn(operation: OpenOperation): OpenOperation {
+    if (operation.type === 'put')
+      checkKeepsType(operation.valueEncoding as object, operation.value);
+    return this.#encoded(operation);
   }
 
   #encoded(operation: OpenOperation): OpenOperation {

@@ -10,7 +10,7 @@ import {
   ThemisError,
   utf8Bytes,
 } from '../../runtime/base/index.js';
-import { builtInOf } from './built-in-encodings.js';
+import { builtInOf, checkKeepsType } from './built-in-encodings.js';
 import { operationOptions } from './call-table.js';
 import { foreignSublevel } from './checked-write.js';
 import { coded } from './coded-errors.js';
@@ -107,10 +107,11 @@ export function ownStoredKey(level: AnyLevel, key: unknown, keyEncoding?: unknow
   return isNew ? stored : copiedPart(stored, 0, stored.length);
 }
 
-/** The same for `storedValue`. */
+/** The same for `storedValue`, in a transaction. */
 export function ownStoredValue(level: AnyLevel, value: unknown): Uint8Array {
   const encoding = level.valueEncoding();
   const stored = encodedBytes(encoding, present(value, 'value'));
+  checkKeepsType(encoding, value);
   return encodesAnew(encoding, value) ? stored : copiedPart(stored, 0, stored.length);
 }
 

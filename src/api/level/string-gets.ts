@@ -3,7 +3,7 @@
  * abstract-level, whose Buffers and promises would take longer than a read from the cache.
  */
 
-import { ScratchBytes } from '../../runtime/base/index.js';
+import { ScratchBytes, utf8Bytes } from '../../runtime/base/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { EncodedValue, PublicStore } from '../../store/contract/index.js';
 import { throwWithCaller } from './coded-errors.js';
@@ -31,7 +31,7 @@ export class StringGets {
       const beganMs = calls.begin(kinds.read);
       // UTF-8 never has the byte FF, which begins reserved keys, so the key needs no check.
       const found: EncodedValue | Promise<EncodedValue> =
-        store.getString === undefined ? store.get(Buffer.from(key)) : store.getString(utf8Of(key));
+        store.getString === undefined ? store.get(utf8Bytes(key)) : store.getString(utf8Of(key));
       if (found instanceof Promise) {
         const decode = (value: EncodedValue) => this.#decode(value, key);
         return calls.end(kinds.read, beganMs, found, key).then(decode, throwWithCaller);
@@ -57,7 +57,7 @@ function utf8Of(key: string): Uint8Array {
   const bytes = keyBytes.take(key.length);
   for (let at = 0; at < key.length; at++) {
     const code = key.charCodeAt(at);
-    if (code > 0x7f) return Buffer.from(key);
+    if (code > 0x7f) return utf8Bytes(key);
     bytes[at] = code;
   }
   return bytes;

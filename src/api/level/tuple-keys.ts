@@ -5,7 +5,14 @@
  * format leaves to applications.
  */
 import { types } from 'node:util';
-import { copiedPart, copyBytes, invalid, isBytes, viewOf } from '../../runtime/base/index.js';
+import {
+  copiedPart,
+  copyBytes,
+  invalid,
+  isBytes,
+  utf8Bytes,
+  viewOf,
+} from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
 
 /** A key of the encoding `tuple`. Bytes sort before strings, then numbers, then booleans. */
@@ -125,9 +132,7 @@ function writeString(at: number, string: string): number {
     const code = string.charCodeAt(i);
     scratch[at + 1 + i] = code;
     if (code > 0 && code < 0x80) continue;
-    // UTF-8 has no bytes for half a surrogate pair.
-    if (/\p{Surrogate}/u.test(string)) throw noElement(string);
-    return writeTerminated(at, codes.string, Buffer.from(string));
+    return writeTerminated(at, codes.string, utf8Bytes(string));
   }
   scratch[at + 1 + string.length] = 0;
   return at + 2 + string.length;

@@ -11,7 +11,7 @@
  *
  * Invariant: a state has the one slot that it names, and its data unless the job is removed.
  */
-import type { SublevelOf, Transaction } from '../../api/database/index.js';
+import { reservedSublevel, type SublevelOf, type Transaction } from '../../api/database/index.js';
 import { codeOf } from '../../runtime/base/index.js';
 import { type AnyDatabase, cborEncoding } from '../common/index.js';
 import { type JobState, jobPhase } from './job-table.js';
@@ -37,10 +37,7 @@ export class JobStore {
 
   constructor(db: AnyDatabase, name: string) {
     const level = <K, V>(part: string, keyEncoding: string, valueEncoding: unknown) => {
-      return db.sublevel<K, V>([`$$queue{${name}}`, part], {
-        keyEncoding,
-        valueEncoding,
-      } as object);
+      return reservedSublevel<K, V>(db, [`$$queue{${name}}`, part], { keyEncoding, valueEncoding });
     };
     this.states = level('states', 'tuple', 'utf8');
     this.data = level('data', 'tuple', cborEncoding);

@@ -1,4 +1,5 @@
 /** Little-endian integers in byte arrays, and bytewise comparison. */
+import { invalid } from './errors.js';
 
 /** Reads an unsigned 64-bit integer; exact up to 2^53 - 1, which every Themis counter stays below. */
 export function readU64(view: DataView, offset: number): number {
@@ -29,16 +30,26 @@ export function bufferOf(bytes: Uint8Array): Buffer {
 /** Up to this length, a loop beats the two native calls of `Buffer.from`. */
 const loopCharactersMax = 32;
 
-/** The UTF-8 bytes of a string. */
+/** The UTF-8 bytes of a string. Throws THEMIS_CONFIG_INVALID if it has no such bytes. */
 export function utf8Bytes(string: string): Buffer {
-  if (string.length > loopCharactersMax) return Buffer.from(string);
+  if (string.length > loopCharactersMax) return checkedUtf8(string);
   const bytes = Buffer.allocUnsafe(string.length);
   for (let at = 0; at < string.length; at++) {
     const code = string.charCodeAt(at);
-    if (code > 0x7f) return Buffer.from(string);
+    if (code > 0x7f) return checkedUtf8(string);
     bytes[at] = code;
   }
   return bytes;
+}
+
+/** Node.js encodes every unpaired surrogate as U+FFFD, so different strings would collide. */
+function checkedUtf8(string: string): Buffer {
+  const bytes = Buffer.from(string);
+  if (bytes.length === string.length || string.isWellFormed()) return bytes;
+  throw invalid(
+    'A string has half a surrogate pair, such as a cut emoji, which UTF-8 cannot store. ' +
+      'Cut it between characters, or give string.toWellFormed().',
+  );
 }
 
 /** Below this, a loop beats making a view of the source. */

@@ -36,6 +36,7 @@ const registry = {
   LEVEL_DECODE_ERROR: { retryable: false, status: 'FAILED_PRECONDITION' }, // A stored key or value does not fit the encoding, such as text that is read as `json`.
   LEVEL_HOOK_ERROR: { retryable: false, status: 'FAILED_PRECONDITION' }, // A hook of the application threw; `cause` has its error.
   LEVEL_INVALID_KEY: { retryable: false, status: 'INVALID_ARGUMENT' }, // A key is null or undefined.
+  LEVEL_INVALID_PREFIX: { retryable: false, status: 'INVALID_ARGUMENT' }, // A sublevel's name is refused.
   LEVEL_INVALID_VALUE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value is null or undefined.
   LEVEL_LOCKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another process or handle has the folder, or a device, open.
   THEMIS_ABORTED: { retryable: false, status: 'CANCELLED' }, // The caller's AbortSignal fired before the work was done.

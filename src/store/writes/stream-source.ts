@@ -5,7 +5,7 @@
  */
 
 import { Readable } from 'node:stream';
-import { bufferOf, invalid, isBytes, ThemisError } from '../../runtime/base/index.js';
+import { invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
 import { abortedStream } from '../../storage/blob/index.js';
 
 type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
@@ -177,6 +177,6 @@ function isIterable<T>(source: unknown, method: symbol): source is T {
 
 function bytesOf(chunk: unknown): Uint8Array {
   if (isBytes(chunk)) return chunk;
-  if (typeof chunk === 'string') return bufferOf(new TextEncoder().encode(chunk));
+  if (typeof chunk === 'string') return utf8Bytes(chunk);
   throw invalid(`A stream gave a chunk of type ${typeof chunk}; give bytes or strings.`);
 }

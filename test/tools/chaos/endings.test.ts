@@ -87,9 +87,9 @@ test('a collection passes with its evidence, and fails without its entries or re
     );
     assert.equal(lacking, []);
     assert.is(await judge(), '');
-    await db.sublevel('$run$byTag').clear();
+    await db.clear({ prefix: '!$run$byTag!' });
     assert.match(await judge(), /^byTag lacks [1-9]\d* entries, and has 0 of no record$/);
-    await db.sublevel('$run').clear();
+    await db.clear({ prefix: '!$run!' });
     assert.match(await judge(), /the last scan found record 0\/\d+ absent/);
   }));
 

@@ -298,10 +298,10 @@ function findInEntries(entries: readonly CollectionEntry[]): string[] {
 /** An index with one entry for each record must have the same expiries as the records. */
 async function findInExpiries({ db, name, nodesClock }: WorkloadContext): Promise<string[]> {
   const expiriesIn = async (sublevel: string): Promise<number[]> => {
-    const level = db.sublevel<Buffer, string>(sublevel, { keyEncoding: 'buffer' });
+    const keyEncoding = 'buffer';
     const expiries: number[] = [];
-    for await (const key of level.keys())
-      expiries.push((await level.getEntry(key))?.expiresMs ?? 0);
+    for await (const key of db.keys({ prefix: `!${sublevel}!`, keyEncoding }))
+      expiries.push((await db.getEntry(key, { keyEncoding }))?.expiresMs ?? 0);
     return expiries;
   };
   const names = ['byHandle', 'byRank'];
