@@ -11,6 +11,7 @@
  * - A damaged fragment is reported and never copied; its volume is held until repair has rebuilt
  *   the fragment elsewhere and it is removed here.
  */
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { AppendQueue, CopyResult } from './append-queue.js';
 import type { DeviceCall } from './device-call.js';
@@ -114,6 +115,7 @@ export class Compaction {
     const { device, index } = this.#deps;
     const rows = index.rowsOf(device, volume.number);
     let left = listLength(rows);
+    assert(left === volume.fragments, 'compaction knows every fragment of its volume');
     let isWhole = await this.#cut(volume, endOf(rows, left));
     while (left > 0) {
       const { first, bytes } = stepBefore(rows, left);

@@ -239,11 +239,10 @@ export class DeviceRegister {
 
   async #retire(device: Device): Promise<void> {
     this.#devices.delete(device.number);
-    this.#index.removeDevice(device.number);
+    // Until it has closed, the device compacts volumes and writes their indexes from this index.
     await device.close();
-    await this.ownership.release(device);
-    // Writes in flight during the removal may have reached the index.
     this.#index.removeDevice(device.number);
+    await this.ownership.release(device);
     await this.#locks.release(device.number);
   }
 

@@ -223,7 +223,9 @@ export class DeviceSet {
     entries: number,
     visit: (name: FragmentName, place: FragmentLocation) => void,
   ): number | null {
-    return this.#index.visit(cursor, entries, (name, found) => visit(name, placeOf(found)));
+    return this.#index.visit(cursor, entries, (name, found) => {
+      if (this.#register.get(found.device) !== undefined) visit(name, placeOf(found));
+    });
   }
 
   /**

@@ -3,7 +3,7 @@
  * compaction. All file calls are made by its thread.
  */
 
-import { bufferOf, type FileRepair, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, bufferOf, type FileRepair, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { type AppendJob, AppendQueue } from './append-queue.js';
@@ -25,7 +25,7 @@ import {
 import type { DeviceRole } from './device-table.js';
 import { type FragmentName, sealedFragment } from './fragment.js';
 import type { FragmentIndex, FragmentSpot, IndexedFragment } from './fragment-index.js';
-import { listedFragments } from './fragment-list.js';
+import { listedFragments, listLength } from './fragment-list.js';
 import type { DeviceRoom } from './free-space.js';
 import { type Volume, VolumeBook } from './volume-book.js';
 import type { LoadedVolume } from './volume-files.js';
@@ -66,6 +66,7 @@ export class Device {
   #queue: AppendQueue;
   #compaction: Compaction;
   #isClosed = false;
+  #closing: Promise<void> | null = null;
   #indexing: Promise<void> = Promise.resolve();
   #freeBytes = 0;
   /** Free bytes at the last probe, ignoring space freed since. */
@@ -293,8 +294,12 @@ export class Device {
   }
 
   /** Waits for writes in flight and writes the indexes of open volumes; safe to call twice. */
-  async close(): Promise<void> {
-    if (this.#isClosed) return;
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
     this.#isClosed = true;
     const message = `Device ${this.path} was closed before the fragment was written.`;
     this.#queue.refuse(new ThemisError('THEMIS_CLOSED', message));
@@ -460,6 +465,7 @@ export class Device {
     const { number, end, isSealed } = volume;
     const rows = this.#index.rowsOf(this.number, number);
     if (this.#book.volume(number) !== volume || this.#state.kind === 'failed') return;
+    assert(listLength(rows) === volume.fragments, 'an index lists every fragment of its volume');
     await this.#call.run('write-index', { index: { volume: number, end, isSealed, rows } });
     await this.#trim(volume);
   }

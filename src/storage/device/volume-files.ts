@@ -20,6 +20,7 @@ import {
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
+import { listedFragment } from './fragment-list.js';
 import { OpenVolumes } from './open-volumes.js';
 import type { Scratch } from './scratch.js';
 import {
@@ -33,7 +34,7 @@ import {
   volumesFolder,
 } from './volume.js';
 import { decodeVolumeIndex, encodeVolumeIndex, type VolumeIndex } from './volume-index.js';
-import { headerAt, type ScannedVolume, scanVolume } from './volume-scan.js';
+import { headerAt, scanVolume } from './volume-scan.js';
 
 /** Identifies the device for all work in its folder. */
 export interface DeviceLocation {
@@ -60,14 +61,14 @@ export interface LoadedVolume {
   /** Nothing may be appended: it is full or shared, or the content after its end is unknown. */
   readonly isSealed: boolean;
   readonly source: 'index' | 'scan';
-  /** After a scan: the caller writes the index again. */
+  /** Present if the index was missing or damaged. After any scan, the caller writes it again. */
   readonly repair?: FileRepair;
   /** See fragment-list.ts. */
   readonly rows: Uint32Array;
 }
 
-/** An index without the ids of its device. */
-export type IndexContents = Omit<VolumeIndex, 'clusterId' | 'deviceId'>;
+/** The fields of an index that depend on its volume. */
+export type IndexContents = Pick<VolumeIndex, 'volume' | 'end' | 'isSealed' | 'rows'>;
 
 export class VolumeFiles {
   readonly #fileSystem: FileSystem;
@@ -126,6 +127,7 @@ export class VolumeFiles {
       const fileBytes = handle.size();
       const index = this.#readIndex(number);
       if (index !== null && this.#isTrusted(index, handle, fileBytes)) {
+        if (mayOmitFragments(index)) return this.#scanned(number, fileBytes);
         const { end, rows } = index;
         const isSealed = index.isSealed || this.#isShared(number);
         return { number, fileBytes, end, isSealed, source: 'index', rows };
@@ -134,13 +136,18 @@ export class VolumeFiles {
       // A volume has no index while it is being filled.
       const kind = this.#fileSystem.stat(path) === null ? 'crash' : 'device';
       const repair = { kind, path, what: 'it was rebuilt by a scan of its volume' } as const;
-      return { number, fileBytes, isSealed: true, source: 'scan', repair, ...this.#scan(number) };
+      return { ...this.#scanned(number, fileBytes), repair };
     });
   }
 
   writeIndex(index: IndexContents): void {
     const { clusterId, deviceId } = this.#setting;
-    const bytes = encodeVolumeIndex(this.#kernel, { clusterId, deviceId, ...index });
+    const bytes = encodeVolumeIndex(this.#kernel, {
+      clusterId,
+      deviceId,
+      isComplete: true,
+      ...index,
+    });
     const path = this.#pathOf(index.volume, indexName);
     const partial = `${path}.partial`;
     if (this.#fileSystem.stat(partial) !== null) this.#fileSystem.unlink(partial);
@@ -218,11 +225,15 @@ export class VolumeFiles {
   }
 
   /** Bypasses the cache, which slows long reads and gains nothing. */
-  #scan(number: number): ScannedVolume {
+  #scanned(number: number, fileBytes: number): LoadedVolume {
     const { clusterId } = this.#setting;
-    return new OpenVolumes(this.#fileSystem).use(this.#pathOf(number), 'check', ({ handle }) =>
-      scanVolume({ handle, kernel: this.#kernel, clusterId, number, scratch: this.#scratch }),
+    const found = new OpenVolumes(this.#fileSystem).use(
+      this.#pathOf(number),
+      'check',
+      ({ handle }) =>
+        scanVolume({ handle, kernel: this.#kernel, clusterId, number, scratch: this.#scratch }),
     );
+    return { number, fileBytes, isSealed: true, source: 'scan', ...found };
   }
 
   #readIndex(number: number): VolumeIndex | null {
@@ -255,4 +266,13 @@ export class VolumeFiles {
   #pathOf(number: number, nameOf = volumeName): string {
     return `${this.#folder}/${nameOf(number)}`;
   }
+}
+
+/**
+ * Compaction deletes the fragments that an index omits, so only a scan may find a used volume empty.
+ * An earlier release's index of an unsealed volume counts only if it lists the first fragment.
+ */
+function mayOmitFragments({ end, rows, isSealed, isComplete }: VolumeIndex): boolean {
+  if (rows.length === 0) return end > volumeDataOffset;
+  return !isComplete && !isSealed && listedFragment(rows, 0).offset > volumeDataOffset;
 }

@@ -15,7 +15,8 @@
  *       64     4  rows
  *       68     4  sealed        1: nothing is appended any more
  *       72     4  CRC32C of the rows
- *       76  4016  zero
+ *       76     4  complete      1: a fragment that is not listed was deleted; 0 up to 0.5.0
+ *       80  4012  zero
  *     4092     4  CRC32C of bytes [0, 4092)
  *
  * It is written as `.partial`, synced and renamed. That of a volume which is appended to again is
@@ -34,6 +35,8 @@ export interface VolumeIndex {
   readonly volume: number;
   readonly end: number;
   readonly isSealed: boolean;
+  /** False up to 0.5.0, which left out the older fragments when it removed or replaced a device. */
+  readonly isComplete: boolean;
   readonly rows: Uint32Array;
 }
 
@@ -50,6 +53,7 @@ export function encodeVolumeIndex(kernel: Kernel, index: VolumeIndex): Uint8Arra
   view.setUint32(68, index.isSealed ? 1 : 0, true);
   const rowsCrc = kernel.crc32c(bytes, limits.blockBytes, rows.byteLength, 0);
   view.setUint32(72, rowsCrc, true);
+  view.setUint32(76, index.isComplete ? 1 : 0, true);
   sealBlock(kernel, bytes.subarray(0, limits.blockBytes), format);
   return bytes;
 }
@@ -70,6 +74,7 @@ export function decodeVolumeIndex(kernel: Kernel, bytes: Uint8Array): VolumeInde
     volume: readU64(view, 48),
     end: readU64(view, 56),
     isSealed: view.getUint32(68, true) === 1,
+    isComplete: view.getUint32(76, true) === 1,
     rows: new Uint32Array(bytes.slice(limits.blockBytes).buffer),
   };
 }

@@ -2,7 +2,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readTable } from '../../../src/storage/device/device-table.js';
-import type { DeviceThreads } from '../../../src/storage/device/index.js';
+import { listLength } from '../../../src/storage/device/fragment-list.js';
+import type { DeviceSet, DeviceThreads } from '../../../src/storage/device/index.js';
+import { decodeVolumeIndex } from '../../../src/storage/device/volume-index.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 import {
@@ -54,6 +56,30 @@ test('a device is added, replaced at another path, given another role, and remov
   ]);
   await set.close();
 });
+
+const departures: Record<string, (set: DeviceSet) => Promise<unknown>> = {
+  removed: (set) => set.removeDevice(0),
+  replaced: (set) => set.replaceDevice(0, '/dev/c'),
+};
+
+for (const [how, depart] of Object.entries(departures)) {
+  test(`a ${how} device keeps its index, and returns with its fragments`, async () => {
+    const fs = disk();
+    const names = [0, 1, 2].map((stripe) => ({ ...name, stripe }));
+    const first = await openSet(fs);
+    await first.set.startGeneration(0);
+    for (const one of names) await append(first.set, 0, one, bytes);
+    await depart(first.set);
+    await first.set.close();
+    const index = decodeVolumeIndex(kernel, fs.bytesOf('/dev/a/volumes/00000001.index'));
+    assert.is(index && listLength(index.rows), names.length);
+
+    const { set } = await openSet(fs);
+    await set.idle();
+    for (const one of names) assert.is(readBack(fs, set, one, bytes), 'right');
+    await set.close();
+  });
+}
 
 test('one that is added before the first blob displaces none that were there', async () => {
   const fs = disk();

@@ -1,8 +1,9 @@
 /** Files of volumes: made, loaded, freed; what a crash leaves; when an index is not trusted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../src/runtime/io/index.js';
+import { seededRandom, writeSmallFile } from '../../../src/runtime/io/index.js';
 import { encodeVolumeHeader } from '../../../src/storage/device/volume.js';
+import { encodeVolumeIndex } from '../../../src/storage/device/volume-index.js';
 import {
   crashPointOperations,
   FaultyFileSystem,
@@ -10,7 +11,7 @@ import {
   type MemoryFileSystem,
 } from '../../doubles/index.js';
 import { codeThrown } from '../../fixtures/failures.js';
-import { kernel } from './device-fixture.js';
+import { clusterId, kernel } from './device-fixture.js';
 import {
   deviceId,
   endOf,
@@ -98,6 +99,27 @@ test('an index that is stale, of another volume or device is not trusted', () =>
   handle.truncate(shorter.end - 4_096);
   assert.is(filesOn(shorter.fs).load(1).source, 'scan', 'the file is shorter');
 });
+
+for (const [name, from, to, isSealed, isComplete, source] of [
+  ['that is empty', 0, 0, false, true, 'scan'],
+  ['that is empty and sealed', 0, 0, true, true, 'scan'],
+  ['of 0.5.0 that is empty', 0, 0, false, false, 'scan'],
+  ['of 0.5.0 with only the last write', 2, 3, false, false, 'scan'],
+  ['of 0.5.0 without a deleted last fragment', 0, 2, false, false, 'index'],
+  ['of 0.5.0 that is sealed, without a deleted first fragment', 1, 3, true, false, 'index'],
+  ['without a deleted first fragment', 1, 3, false, true, 'index'],
+] as const) {
+  test(`a used volume with an index ${name} is loaded by ${source}`, () => {
+    const { fs, fragments, end } = indexed(isSealed);
+    const rows = listOf(fragments.slice(from, to));
+    const index = { clusterId, deviceId, volume: 1, end, isSealed, isComplete, rows };
+    fs.unlink(indexPath(1));
+    writeSmallFile(fs, indexPath(1), encodeVolumeIndex(kernel, index));
+    const loaded = filesOn(fs).load(1);
+    assert.is(loaded.source, source);
+    assert.equal(loaded.rows, source === 'scan' ? listOf(fragments) : rows);
+  });
+}
 
 test('a damaged header of the volume costs no fragment; a foreign one is refused', () => {
   const { fs, fragments } = filled();

@@ -16,6 +16,7 @@ function index(rows: number) {
     volume: 7,
     end: 8_192,
     isSealed: rows % 2 === 0,
+    isComplete: rows > 1,
     rows: listOf(fragments),
   };
 }
