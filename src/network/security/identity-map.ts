@@ -14,7 +14,7 @@ import {
   identityIn,
   isIdentityUri,
   subjectNamesOf,
-  sublevelFaultIn,
+  uriFaultIn,
   urisOf,
 } from './identity.js';
 import { invalidFile, type TextFile } from './pem-file.js';
@@ -51,9 +51,9 @@ export class IdentityMap {
     return identityIn(this.#urisFor(certificate));
   }
 
-  /** The reason for no identity, if it lies in the sublevels: see `sublevelFaultIn`. */
-  sublevelFaultOf(certificate: X509Certificate): string | null {
-    return sublevelFaultIn(this.#urisFor(certificate));
+  /** The reason for no identity, if it lies in a URI: see `uriFaultIn`. */
+  faultOf(certificate: X509Certificate): string | null {
+    return uriFaultIn(this.#urisFor(certificate));
   }
 
   #urisFor(certificate: X509Certificate): readonly string[] {
@@ -72,7 +72,7 @@ function problemOf(name: string, uris: readonly string[]): string | null {
   if (!dnsName.test(name) && !uriName.test(name)) {
     return 'must begin with a DNS name or a URI without commas or quotes, such as spiffe://corp/web';
   }
-  const fault = sublevelFaultIn(uris);
+  const fault = uriFaultIn(uris);
   if (fault !== null) return fault;
   const identity = identityIn(uris);
   if (identity === null) {

@@ -7,7 +7,8 @@
  *   urn:themis:sublevel:<path>:<read|write>    for one sublevel: see confinement.ts
  *
  * Releases up to 0.4.0 ignore the last form, and see a client without a role. They would honour a
- * role beside it for all keys, so a certificate with both forms names nobody.
+ * role beside it for all keys, so a certificate with both forms names nobody. The same holds for a
+ * certificate with any other name of Themis, since that name may be meant to confine it.
  *
  * Common names and addresses never identify a peer; other names do if identity-map.ts maps them.
  */
@@ -42,7 +43,9 @@ export const sublevelsMax = 32;
 const namePattern = /^[a-z0-9](?:[a-z0-9._-]{0,61}[a-z0-9])?$/;
 
 /** One name as Node prints them: `URI:urn:a, DNS:b`; unusual values are quoted as in JSON. */
-const subjectName = /(?:, |^)([A-Za-z][A-Za-z ]*):("(?:[^"\\]|\\.)*"|[^,"]*)/y;
+const subjectName = /(?:, |^)([A-Za-z][A-Za-z ]*):("(?:[^"\\]|\\["\\]|\\u[\da-f]{4})*"|[^,"]*)/y;
+/** Also matches a URI of Themis that is misspelled, escaped, or joined to another name. */
+const themisName = /urn(?::|%3a)themis|^\W*themis:(?!\/)|:sublevels?:/i;
 const identityUri = /^urn:themis:(node|client):([^:]+):([^:]+)$/;
 const rolePrefix = 'urn:themis:role:';
 const sublevelPrefix = 'urn:themis:sublevel:';
@@ -55,29 +58,30 @@ export function identityOf(certificate: X509Certificate): CertificateIdentity | 
 
 /** Whether the URI is meant to name a node, a client or a sublevel, even if it is malformed. */
 export function isIdentityUri(uri: string): boolean {
-  return /^urn:themis:(?:node|client|sublevel):/.test(uri);
+  return themisName.test(uri) && rolesIn([uri]).size === 0;
 }
 
-/** Null for URIs that name no node and no client, more than one party, or faulty sublevels. */
+/** Null for URIs that name no node and no client, more than one party, or have a fault. */
 export function identityIn(uris: readonly string[]): CertificateIdentity | null {
   const party = partyIn(uris);
-  if (party === null || sublevelFaultIn(uris) !== null) return null;
+  if (party === null || uriFaultIn(uris) !== null) return null;
   const sublevels = sublevelsIn(uris);
   return party.kind === 'client' && sublevels.size > 0 ? { ...party, sublevels } : party;
 }
 
-/** Why the sublevels among these URIs are invalid, as the end of a sentence; null if they are not. */
-export function sublevelFaultIn(uris: readonly string[]): string | null {
-  const confining = uris.filter((uri) => uri.startsWith(sublevelPrefix));
-  if (confining.length === 0) return null;
-  if (confining.some((uri) => grantIn(uri) === null)) {
-    return `has a malformed sublevel; write ${sublevelPrefix}NAME:read or :write`;
+/** Why these URIs give no rights, as the end of a sentence; null if they have no fault. */
+export function uriFaultIn(uris: readonly string[]): string | null {
+  const unknown = uris.find((uri) => isIdentityUri(uri) && !identityUri.test(uri) && !grantIn(uri));
+  if (unknown?.startsWith(sublevelPrefix)) {
+    return `has a malformed sublevel; write one URI ${sublevelPrefix}NAME:ROLE for each role`;
   }
+  if (unknown !== undefined) return `has ${JSON.stringify(unknown)}, which is no URI of Themis`;
+  const { size } = sublevelsIn(uris);
+  if (size === 0) return null;
   if (partyIn(uris)?.kind === 'node') return 'confines a node to a sublevel; confine only clients';
   if (rolesIn(uris).size > 0) {
     return `has both a role for all keys and a sublevel; use either ${rolePrefix}ROLE or sublevels`;
   }
-  const { size } = sublevelsIn(uris);
   return size > sublevelsMax ? `has ${size} sublevels; name at most ${sublevelsMax}` : null;
 }
 
@@ -151,7 +155,8 @@ function rangesText(numbers: readonly number[]): string {
 
 /**
  * The subject alternative names. Returns none if Node.js prints them in an unknown form, so that a
- * name embedded in another is never trusted.
+ * name embedded in another is never trusted. `uris` also has each name of Themis that was issued as
+ * another kind, as `DNS:urn:themis:…`, so that it counts as a fault.
  */
 export function subjectNamesOf({ subjectAltName: text = '' }: X509Certificate): {
   readonly uris: readonly string[];
@@ -165,9 +170,10 @@ export function subjectNamesOf({ subjectAltName: text = '' }: X509Certificate): 
   for (let at = 0; at < text.length; at = subjectName.lastIndex) {
     const found = subjectName.exec(text);
     if (found === null) return { uris: [], hosts: [], addresses: [] };
-    const [, kind, value = ''] = found;
-    if (value.startsWith('"')) continue;
+    const [, kind, printed = ''] = found;
+    const value: string = printed.startsWith('"') ? JSON.parse(printed) : printed;
     if (kind === 'URI') uris.push(value);
+    else if (themisName.test(value)) uris.push(`${kind}:${value}`);
     if (kind === 'DNS') hosts.push(value);
     if (kind === 'IP Address') addresses.push(value);
   }

@@ -94,7 +94,7 @@ export async function readMaterial(
   const chain = validChain(certificate, trust.authorities, listed, chains.at(-1), nowMs);
   const identity = trust.identities.identityOf(own);
   if (identity === null || (kind !== 'any' && identity.kind !== kind)) {
-    const fault = trust.identities.sublevelFaultOf(own);
+    const fault = trust.identities.faultOf(own);
     throw invalidFile(certificate, fault ?? identityAdvice(kind, trust.identities.file));
   }
   const material: Material = {

@@ -53,7 +53,7 @@ export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
   }
   const identity = trust.identities.identityOf(certificate);
   if (identity === null) {
-    const fault = trust.identities.sublevelFaultOf(certificate);
+    const fault = trust.identities.faultOf(certificate);
     if (fault !== null) throw refusal(fault, 'issue another');
     const advice = 'issue another, or map its names to one party in "identities"';
     throw refusal('names no node or client, or several', advice);

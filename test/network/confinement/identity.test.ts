@@ -59,9 +59,33 @@ test('the refusal of faulty sublevels names their fault', () => {
     [['urn:themis:node:shop:1', inShop], /confines a node/],
     [[party, ...many], /has 33 sublevels/],
   ] as const) {
-    assert.match(`${map.sublevelFaultOf(certificateWith([...uris], []))}`, reason);
+    assert.match(`${map.faultOf(certificateWith([...uris], []))}`, reason);
     assert.throws(() => new IdentityMap({ path: 'x', text: `a.svc ${uris.join(' ')}` }), reason);
   }
+});
+
+test('a name of Themis that cannot be read leaves no rights, also beside a mapped name', () => {
+  const everywhere = [party, 'urn:themis:role:read'];
+  const map = new IdentityMap({ path: 'identities', text: `a.svc ${everywhere.join(' ')}` });
+  const unreadable = [
+    ...[',write', ' write', "'", '"', '\\', '\n'].map((end) => inShop + end),
+    ...[' ', 'https://a/,'].map((start) => start + inShop),
+    ...['sublevels', 'Sublevel', 'prefix'].map((kind) => inShop.replace('sublevel', kind)),
+    inShop.toUpperCase(),
+    inShop.replace('urn:', ''),
+    inShop.replace('themis', 'temis'),
+    encodeURIComponent(inShop),
+    'urn:themis:role:read:shop',
+  ];
+  const rows = [...unreadable.map((uri) => [[uri], []]), [[], [inShop]]] as [string[], string[]][];
+  for (const [uris, hosts] of rows) {
+    const own = certificateWith([...everywhere, ...uris], hosts);
+    for (const certificate of [own, certificateWith(uris, ['a.svc', ...hosts])]) {
+      assert.is(map.identityOf(certificate), null, `${uris}${hosts}`);
+      assert.match(`${map.faultOf(certificate)}`, /malformed sublevel|no URI of Themis/);
+    }
+  }
+  assert.ok(map.identityOf(certificateWith([...everywhere, 'https://a/b,c'], ['return.themis'])));
 });
 
 test('the file identities confines, and lifts no confinement', () => {

@@ -71,7 +71,7 @@ const refused: readonly [why: string, files: Record<string, string>, message: Re
   [
     'a misspelt role',
     { identities: 'a urn:themis:client:shop:a urn:themis:role:reed' },
-    /identities:1 has urn:themis:role:reed, which is no role/,
+    /identities:1 has "urn:themis:role:reed", which is no URI/,
   ],
   [
     'a name with two identities',

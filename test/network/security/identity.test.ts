@@ -68,6 +68,8 @@ const nobody: readonly [why: string, uris: string[], hosts?: string[]][] = [
   ['nodes of two clusters', ['urn:themis:node:shop:1', 'urn:themis:node:bank:1']],
   ['a node and a client', ['urn:themis:node:shop:1', 'urn:themis:client:shop:web']],
   ['two clients', ['urn:themis:client:shop:web', 'urn:themis:client:shop:app']],
+  ['an unknown role', ['urn:themis:client:shop:web', 'urn:themis:role:admins']],
+  ['a role inside of a name', ['urn:themis:client:shop:web', 'a:b, URI:urn:themis:role:admin']],
   ['a name inside of another', ['https://a/, URI:urn:themis:node:shop:1']],
   ['a name behind a line feed', ['https://a/\nURI:urn:themis:node:shop:1']],
   ['a name inside of a host', [], ['a, URI:urn:themis:node:shop:1']],
@@ -85,8 +87,7 @@ test('roles are whole URIs of their own', () => {
   const cases: [uris: string[], expected: string[]][] = [
     [[], []],
     [['urn:themis:role:read'], ['read']],
-    [['urn:themis:role:root', 'urn:themis:role:admins', 'urn:themis:role:'], []],
-    [['https://a/, URI:urn:themis:role:admin'], []],
+    [['https://a/role:admin'], []],
   ];
   for (const [uris, expected] of cases) {
     const identity = identityOf(certificateWith([client, ...uris]));
