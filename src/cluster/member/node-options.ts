@@ -2,7 +2,13 @@
 
 import { etcdAddressOf } from '../../network/discovery/index.js';
 import { isReplicaCount } from '../../protocols/metadata/index.js';
-import { hostPortOf, invalid, isLoopback, isWildcard } from '../../runtime/base/index.js';
+import {
+  hostPortOf,
+  invalid,
+  isLoopback,
+  isWildcard,
+  shownAddress,
+} from '../../runtime/base/index.js';
 import {
   limits,
   nodeOptionNames,
@@ -39,7 +45,7 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
     );
   }
   if (announce !== undefined && etcdAddressOf(String(announce)) === null) {
-    throw invalid(`announce is ${JSON.stringify(announce)}; write etcd:host:port/prefix.`);
+    throw invalid(`announce: ${shownAddress(announce)} is invalid; write etcd:host:port/prefix.`);
   }
   const areShards = Number.isInteger(shards) && Number(shards) >= 1;
   if (shards !== undefined && !(areShards && shards <= limits.shardsOfClusterMax)) {
@@ -155,7 +161,9 @@ function checkNames(what: string, given: unknown, names: readonly string[]): voi
 function checkAddress(option: string, address: unknown, certificates: string | null): void {
   const parts = typeof address === 'string' ? hostPortOf(address) : null;
   if (parts === null) {
-    throw invalid(`${option}: ${String(address)} is no address; write host:port or [IPv6]:port.`);
+    throw invalid(
+      `${option}: ${shownAddress(address)} is no address; write host:port or [IPv6]:port.`,
+    );
   }
   if (certificates !== null || isLoopback(parts.host)) return;
   const advice = 'Give certificates, or use 127.0.0.1.';

@@ -74,7 +74,7 @@ export async function readEtcdSecrets(
 ): Promise<EtcdSecrets> {
   const paths = [address.passwordFile, address.ca, address.cert, address.key];
   const [password = '', ca, cert, key] = await Promise.all(
-    paths.map((path) => (path === undefined ? undefined : textOf(files, path))),
+    paths.map((path) => path && textOf(files, path, path === address.passwordFile)),
   );
   const { user: name } = address;
   const login = name === undefined ? null : { name, password: password.replace(/\r?\n$/, '') };
@@ -92,13 +92,18 @@ export async function readEtcdSecrets(
   }
 }
 
-async function textOf(files: BackgroundFiles, path: string): Promise<string> {
+async function textOf(
+  files: BackgroundFiles,
+  path: string,
+  isOfPassword: boolean,
+): Promise<string> {
   const bytes = await files.read(path, limits.certificateFileBytesMax).catch((error: unknown) => {
     const why = `names ${path}, which cannot be read (${messageOf(error)})`;
     throw transientFailure(`Reading ${path}`, error) ?? invalid(why, error);
   });
-  if (bytes === null) throw invalid(`names ${path}, which does not exist`);
-  return decodeFileText(bytes);
+  if (bytes !== null) return decodeFileText(bytes);
+  // The path may be the password itself.
+  throw invalid(`names ${isOfPassword ? 'a passwordFile' : path}, which does not exist`);
 }
 
 function invalid(why: string, cause?: unknown): ThemisError {

@@ -7,7 +7,7 @@
  *   srv:_themis._tcp.example.org       all hosts of a service
  *   etcd:10.0.0.1:2379,10.0.0.2:2379/themis    keys below a prefix (etcd-address.ts)
  */
-import { hostPortOf, ThemisError } from '../../runtime/base/index.js';
+import { hostPortOf, shownAddress, ThemisError } from '../../runtime/base/index.js';
 import {
   type BackgroundFiles,
   type NameLookup,
@@ -31,7 +31,8 @@ export interface ResolverDeps extends EtcdDeps {
 export function resolverOf(places: readonly string[], deps: ResolverDeps): Resolver {
   const [first = ''] = places;
   if (places.length === 1 && !isReachable(first)) return resolverOfSource(first, deps);
-  const wrong = places.find((place) => !isReachable(place));
+  // A comma in a password splits its address.
+  const wrong = places.find(hasLogin) ?? places.find((place) => !isReachable(place));
   if (wrong !== undefined || places.length === 0) throw invalid(wrong ?? '');
   const endpoints = places.map((address) => ({ address, zone: null }));
   return { resolve: async () => endpoints };
@@ -51,7 +52,7 @@ function resolverOfSource(source: string, deps: ResolverDeps): Resolver {
   const { files, names } = deps;
   const [, scheme, rest = ''] = /^(file|dns|srv|etcds?):(.+)$/.exec(source) ?? [];
   if (scheme === 'file') return fileResolver(files, rest);
-  if (scheme === 'srv') return serviceResolver(deps, rest);
+  if (scheme === 'srv' && !hasLogin(rest)) return serviceResolver(deps, rest);
   if (scheme === 'dns') {
     const address = hostPortOf(rest);
     if (address !== null && address.port > 0)
@@ -60,6 +61,10 @@ function resolverOfSource(source: string, deps: ResolverDeps): Resolver {
   const etcd = etcdAddressOf(source);
   if (etcd !== null) return etcdResolver(deps, etcd);
   throw invalid(source);
+}
+
+function hasLogin(place: string): boolean {
+  return place.includes('@');
 }
 
 const etcdForm = 'HOST:PORT,HOST:PORT/PREFIX, without // before the hosts or / after the prefix';
@@ -72,6 +77,6 @@ const formsByScheme: ReadonlyMap<string, string> = new Map([
 function invalid(place: string): ThemisError {
   const [scheme = ''] = place.split(':');
   const forms = formsByScheme.get(scheme) ?? 'host:port, or one of file:, dns:, srv: and etcd:';
-  const message = `${JSON.stringify(place)} names no node; write ${forms} (docs/CLIENT.md).`;
+  const message = `${shownAddress(place)} names no node; write ${forms} (docs/CLIENT.md).`;
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -10,7 +10,12 @@
  *   the identities, or the certificate with its key one poll later.
  * - The chain and the CAs for TLS are chosen again whenever a CA becomes valid or expires.
  */
-import { isThemisError, messageOf, type ThemisError } from '../../runtime/base/index.js';
+import {
+  isThemisError,
+  messageOf,
+  refuseSecretAsPath,
+  type ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { Authorities, type Chain, subjectText } from './authorities.js';
@@ -68,6 +73,7 @@ export class CertificateFolder {
 
   /** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
   static async open(options: CertificateFolderOptions): Promise<CertificateFolder> {
+    refuseSecretAsPath(options.path);
     const revoked = new RevokedList(options.timers);
     await revoked.update(await readRevoked(options));
     if (revoked.failure !== null) throw revoked.failure;

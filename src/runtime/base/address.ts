@@ -6,7 +6,7 @@ export interface HostPort {
   readonly port: number;
 }
 
-const pattern = /^(?:\[([\da-fA-F:.]+)\]|([^\s:[\]/]+)):(\d{1,5})$/;
+const pattern = /^(?:\[([\da-fA-F:.]+)\]|([^\s:[\]/@]+)):(\d{1,5})$/;
 
 /** Splits an address; null if it is malformed. */
 export function hostPortOf(address: string): HostPort | null {
@@ -14,6 +14,12 @@ export function hostPortOf(address: string): HostPort | null {
   const port = Number(match?.[3]);
   const host = match?.[1] ?? match?.[2];
   return host === undefined || port > 65_535 ? null : { host, port };
+}
+
+/** A refused address in a message. One with `@` may have a password in any of its parts. */
+export function shownAddress(address: unknown): string {
+  const text = String(address);
+  return text.includes('@') ? 'A value with a user or password' : JSON.stringify(text);
 }
 
 /** True for 0.0.0.0 and ::, in any spelling: all addresses of a machine, for listening only. */

@@ -4,6 +4,7 @@
  */
 import { channel } from 'node:diagnostics_channel';
 import { ThemisError } from './errors.js';
+import { withoutSecrets } from './secrets.js';
 
 /** Gets the error of every failed assertion, before it is thrown. */
 export const failedAssertions = channel('themis:assertion');
@@ -17,7 +18,7 @@ export function warnOnce(code: string, message: string, detail?: string): void {
   const messages = warned.get(code) ?? new Set();
   if (messages.has(message) || messages.size >= warningsMax) return;
   warned.set(code, messages.add(message));
-  process.emitWarning(message, { type: 'ThemisWarning', code, detail });
+  process.emitWarning(withoutSecrets(message), { type: 'ThemisWarning', code, detail });
 }
 
 /** Reports a defect in Themis, and returns its error. */

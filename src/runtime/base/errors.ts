@@ -4,6 +4,7 @@
  * codes are abstract-level's own, kept where Level already has one.
  */
 import { constants } from 'node:os';
+import { withoutSecrets } from './secrets.js';
 
 /** Names of gRPC's status codes: how an error appears to generic gRPC clients. */
 export type StatusName =
@@ -220,7 +221,7 @@ export class ThemisError extends Error {
   readonly hints: ErrorHints;
 
   constructor(code: ErrorCode, message: string, cause?: unknown, hints: ErrorHints = noHints) {
-    super(message, cause === undefined ? undefined : { cause });
+    super(withoutSecrets(message), cause === undefined ? undefined : { cause });
     this.name = 'ThemisError';
     this.code = code;
     this.retryable = errorCodes[code].retryable;

@@ -47,6 +47,11 @@ export function isRegion(region: string): boolean {
 export function archiveLocationOf(location: string, env: Variables = process.env): ArchiveLocation {
   if (!isUrl(location)) return { kind: 'folder', location: resolve(location) };
   const [, bucket, path = ''] = /^s3:\/\/([\w][\w.-]+)((?:\/[\w.=@-]+)*)\/?$/.exec(location) ?? [];
+  if (bucket === undefined && location.includes('@')) {
+    const advice =
+      'give s3://bucket/prefix, and keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
+    throw invalid(`archive is an invalid URL, or one with a login; ${advice}.`);
+  }
   if (bucket === undefined || /\/\.\.?(\/|$)/.test(path)) {
     const advice = 'give a folder, or s3://bucket/prefix in letters, digits and _ . = @ -';
     throw invalid(`archive is ${JSON.stringify(location)}; ${advice}.`);

@@ -6,6 +6,7 @@ import {
   messageOf,
   reportIfDefect,
   wasInterrupted,
+  withoutSecrets,
 } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
@@ -101,7 +102,8 @@ export class EventLog implements EventRecorder {
 }
 
 function asText(text: string): string {
-  return escapedLine(text.slice(0, limits.eventTextMax)).slice(0, limits.eventTextMax);
+  const start = withoutSecrets(text).slice(0, limits.eventTextMax);
+  return escapedLine(start).slice(0, limits.eventTextMax);
 }
 
 /** A failing logger must not fail the election or the write that is being logged. */

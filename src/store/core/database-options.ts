@@ -1,6 +1,6 @@
 /** Validates the options of a database and makes their paths absolute. */
 import { relative, resolve } from 'node:path';
-import { ThemisError } from '../../runtime/base/index.js';
+import { refuseSecretAsPath, ThemisError } from '../../runtime/base/index.js';
 import {
   isUrl,
   optionTable,
@@ -36,6 +36,7 @@ export function wholePaths<Options extends PathOptions>(options: Options): Optio
 
 /** Paths are made absolute because the process may change its working directory. */
 export function absolute(location: string): string {
+  refuseSecretAsPath(location);
   return typeof location === 'string' && location !== ''
     ? withSlashes(resolve(location))
     : location;

@@ -1,11 +1,11 @@
 /** How an error that ends a command is shown: one line, or one JSON object. */
-import { codeOf, messageOf } from '../../runtime/base/index.js';
+import { codeOf, messageOf, withoutSecrets } from '../../runtime/base/index.js';
 import type { ExitCode } from './common/exit-codes.js';
 
 /** `themis: <code>: <message>`, on one line whatever the message holds. */
 export function failureLine(error: unknown): string {
   const code = codeOf(error);
-  const message = explained(error)
+  const message = withoutSecrets(explained(error))
     .trim()
     .replace(/\s*\n\s*/g, ' ');
   // Messages of the system begin with their code.
@@ -23,7 +23,8 @@ function explained(error: unknown): string {
 
 export function failureJson(error: unknown, exitCode: ExitCode): string {
   const code = codeOf(error) ?? null;
-  return `${JSON.stringify({ error: { code, message: explained(error), exitCode } })}\n`;
+  const message = withoutSecrets(explained(error));
+  return `${JSON.stringify({ error: { code, message, exitCode } })}\n`;
 }
 
 /** The stack and those of its causes, for `--debug`. */
@@ -34,5 +35,5 @@ export function failureStack(error: unknown): string {
     lines.push(`${depth === 0 ? '' : 'caused by '}${current.stack ?? String(current)}`);
     current = current.cause;
   }
-  return `${lines.join('\n')}\n`;
+  return `${withoutSecrets(lines.join('\n'))}\n`;
 }

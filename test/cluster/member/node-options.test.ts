@@ -15,7 +15,7 @@ const sound: NodeOptions = {
 
 const refused: readonly (readonly [Readonly<Record<string, unknown>>, RegExp])[] = [
   [{ directory: '' }, /directory is missing/],
-  [{ listen: '127.0.0.1' }, /listen: 127\.0\.0\.1 is no address/],
+  [{ listen: '127.0.0.1' }, /listen: "127\.0\.0\.1" is no address/],
   [{ listen: '127.0.0.1:70000' }, /no address/],
   [{ listen: 7101 }, /no address/],
   [{ listen: '::1:7101' }, /no address/],
@@ -34,7 +34,7 @@ const refused: readonly (readonly [Readonly<Record<string, unknown>>, RegExp])[]
   [{ advertise: '127.0.0.1:7102', listen: '127.0.0.1:0' }, /advertise needs listen/],
   [{ advertise: '127.0.0.1:9' }, /peers names this node as 127\.0\.0\.1:7101/],
   [{ zone: 'a/b' }, /zone is "a\/b"/],
-  [{ announce: '127.0.0.1:2379' }, /announce is .*write etcd:/],
+  [{ announce: '127.0.0.1:2379' }, /announce: .*write etcd:/],
   [{ certificates: undefined }, /certificates is missing/],
   [{ insecure: true }, /"insecure" in options is no option/],
   [{ engine: { durability: 'buffered' } }, /"durability" in engine is no option/],

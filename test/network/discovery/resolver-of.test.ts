@@ -104,6 +104,7 @@ test('parameters of etcd are honoured or refused, and no password is repeated', 
   const cases: readonly (readonly [string, RegExp])[] = [
     ['etcd:me:secret@e1:2379/shop', /takes no user before its host/],
     ['etcd:e1:2379/shop?user=me&password=secret', /takes these parameters.*passwordFile/],
+    ['etcd:e1:2379/shop?user=me&passwordFile=/secret', /a passwordFile, which does not exist/],
     ['etcd:e1:2379/shop?user=me', /needs both user and passwordFile/],
     ['etcds:e1:2379/shop?cert=/nodes', /needs both cert and key/],
     ['etcds:e1:2379/shop?ca=/a&ca=/b', /each once/],

@@ -12,7 +12,7 @@
  */
 
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
-import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { codeOf, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import type { ArchiveLocation } from '../../../runtime/config/index.js';
 import {
   BucketObjects,
@@ -64,14 +64,19 @@ interface ArchiveDescriptor {
 /** Throws THEMIS_ARCHIVE_KEY. */
 export async function readSecret(keyFile: string | undefined): Promise<Buffer | null> {
   if (keyFile === undefined) return null;
+  const advice = 'Give the key of the archive, or make one for a new archive: openssl rand -hex 32';
   const refuse = (why: string, cause?: unknown): never => {
-    const advice =
-      'Give the key of the archive, or make one for a new archive: openssl rand -hex 32';
     throw new ThemisError('THEMIS_ARCHIVE_KEY', `The key file ${keyFile} ${why}. ${advice}`, cause);
   };
   const read = nodeBackgroundFiles().read(keyFile, secretBytesMax);
-  const bytes = await read.catch((error) => refuse(`cannot be read (${messageOf(error)})`, error));
-  if (bytes === null) return refuse('does not exist');
+  const bytes = await read.catch((error) =>
+    codeOf(error) === 'ENAMETOOLONG' ? null : refuse(`cannot be read (${messageOf(error)})`, error),
+  );
+  if (bytes === null) {
+    // The path may be the key itself.
+    const message = `The key file does not exist; its option takes a path, not the key. ${advice}`;
+    throw new ThemisError('THEMIS_ARCHIVE_KEY', message);
+  }
   if (bytes.length < secretBytesMin) refuse(`has less than ${secretBytesMin} bytes`);
   // Editors and secret stores add or drop the last line feed.
   const text = Buffer.from(bytes).toString('latin1');

@@ -1,4 +1,5 @@
 /** themis config: every setting of a node, and where its value comes from. */
+import { withoutSecrets } from '../../../runtime/base/index.js';
 import { validateOptions } from '../../../runtime/config/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { dirFlag } from '../common/global-flags.js';
@@ -12,7 +13,7 @@ export async function run({ settings }: CommandContext): Promise<Answer> {
   const flags = [dirFlag, ...nodeFlags];
   const found = flags.map((flag) => {
     const { key, defaultText = null } = flag;
-    return { key, value: settings.value(key) ?? defaultText, from: settings.place(key) };
+    return { key, value: masked(settings.value(key) ?? defaultText), from: settings.place(key) };
   });
   const rows = found.map(({ key, value, from }) => [key, String(value ?? '-'), from ?? 'default']);
   const columns = ['Setting', 'Value', 'From'];
@@ -20,4 +21,9 @@ export async function run({ settings }: CommandContext): Promise<Answer> {
     value: Object.fromEntries(found.map(({ key, ...setting }) => [key, setting])),
     text: renderTable(columns, rows),
   };
+}
+
+function masked(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(masked);
+  return typeof value === 'string' ? withoutSecrets(value) : value;
 }

@@ -1,0 +1,11 @@
+/** Keeps secrets out of paths, which the system's errors repeat and which become names of folders. */
+import { invalid } from './errors.js';
+
+/** Throws THEMIS_CONFIG_INVALID. Values of a wrong type are left to the caller's validation. */
+export function refuseSecretAsPath(path: unknown): void {
+  if (typeof path !== 'string') return;
+  if (path.includes('-----BEGIN '))
+    throw invalid('PEM text stands in the place of a path; save it in a file, and give the path.');
+  if (/^[\w+.-]{2,}:\/\/.*@/.test(path))
+    throw invalid('A URL with a login stands in the place of a path; give a local path.');
+}
