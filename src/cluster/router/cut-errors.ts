@@ -9,8 +9,7 @@ export function cutUnavailable(cause?: unknown): ThemisError {
 
 export function cutOvertaken(): ThemisError {
   const message =
-    'A shard answered so late that this scan, snapshot or getMany would show writes that were ' +
-    'called after it. Repeat it.';
+    'A shard answered so late that this read could show writes that were called after it. Repeat it.';
   return new ThemisError('THEMIS_UNAVAILABLE', message);
 }
 

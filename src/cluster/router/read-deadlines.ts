@@ -1,8 +1,8 @@
 /**
  * Deadlines for the latches of a router's reads. Later writes wait for a read until it has its
  * version (store/writes/ordered-writes.ts), but a lost shard must not stop the writes to other
- * shards. So a read's latch expires after `limits.readOrderMs`, or when a shard has been silent for
- * longer than an election. A read of several shards fails if a write has then overtaken it.
+ * shards. So a read's latch expires after `limits.readOrderMs`; in a read of several shards, also
+ * when one has been silent for longer than an election. The read fails if a write then overtakes it.
  */
 
 import type { KeyRange } from '../../runtime/base/index.js';
@@ -42,10 +42,11 @@ export class ReadDeadlines {
   async forKeys<T>(keys: readonly Uint8Array[], isOfShards: boolean, read: Promise<T>): Promise<T> {
     const { order, latchesReads } = this.#deps;
     if (!latchesReads) return read;
-    const latches = keys.map((key) => order.latchRead([key], this.#keyDeadline));
+    const deadline = isOfShards ? this.#deadlineAcrossShards : this.#deadlineInShard;
+    const latches = keys.map((key) => order.latchRead([key], deadline));
     try {
       const values = await read;
-      if (isOfShards && latches.some(({ isOvertaken }) => isOvertaken)) throw cutOvertaken();
+      if (latches.some(({ isOvertaken }) => isOvertaken)) throw cutOvertaken();
       return values;
     } finally {
       for (const latch of latches) latch.release();
@@ -73,7 +74,11 @@ export class ReadDeadlines {
   }
 
   /** Few reads of keys meet a write, so their deadline starts with the first write that waits. */
-  readonly #keyDeadline = (latch: Latch): TimerHandle => {
+  readonly #deadlineInShard = (latch: Latch): TimerHandle => {
+    return new RunDeadline(this.#deps.timers, limits.readOrderMs, () => latch.expire());
+  };
+
+  readonly #deadlineAcrossShards = (latch: Latch): TimerHandle => {
     const keys = latch.scope as readonly Uint8Array[];
     return this.#deadline(keys, limits.readOrderMs, () => latch.expire());
   };

@@ -100,8 +100,7 @@ export class RoutedReads {
     if (snapshot !== undefined) return this.#readCut(cuts.of(snapshot), keys, keysOnly);
     if (readNear === null && keys.length > limits.readKeysMax)
       return this.#readNewCut(keys, keysOnly);
-    const isOfShards = readNear === null && !this.#isInOneShard(keys);
-    return readDeadlines.forKeys(keys, isOfShards, this.#readNewest(keys, keysOnly));
+    return readDeadlines.forKeys(keys, !this.#isInOneShard(keys), this.#readNewest(keys, keysOnly));
   }
 
   #isInOneShard(keys: readonly Uint8Array[]): boolean {

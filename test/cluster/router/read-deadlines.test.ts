@@ -12,11 +12,11 @@ import { ManualClock, memoryTimers } from '../../doubles/index.js';
 const a = Buffer.from('a');
 const b = Buffer.from('b');
 
-function setUp() {
+function setUp({ isOtherShardLost = false } = {}) {
   const clock = new ManualClock();
   const timers = memoryTimers(clock);
   const order = new OrderedWrites({ timers, flush: () => null });
-  const silent = { areElsewhere: async () => false };
+  const silent = { areElsewhere: async () => isOtherShardLost };
   const deadlines = new ReadDeadlines({ timers, silent, order, latchesReads: true });
   let unsent = 0;
   const send = async () => void unsent--;
@@ -88,7 +88,7 @@ test('a transaction waits for earlier reads of the keys that it writes', async (
   assert.is(committed.at(-1), 'same key');
 });
 
-test('writes overtake a read that takes too long; one of several shards fails then', async () => {
+test('writes overtake a read that takes too long, which then fails', async () => {
   const { clock, held, read, write } = setUp();
   const one = read([a]);
   const several = read([a, b]);
@@ -97,7 +97,15 @@ test('writes overtake a read that takes too long; one of several shards fails th
   clock.advance(limits.readOrderMs);
   assert.is(await held(), 0);
   const outcomes = await Promise.all([one(), several(), unwritten()]);
-  assert.equal(outcomes, ['read', 'THEMIS_UNAVAILABLE', 'read']);
+  assert.equal(outcomes, ['THEMIS_UNAVAILABLE', 'THEMIS_UNAVAILABLE', 'read']);
+});
+
+test('the loss of another shard lets no write overtake a read of one shard', async () => {
+  const { clock, held, read, write } = setUp({ isOtherShardLost: true });
+  const one = read([a]);
+  write([a]);
+  clock.advance(limits.readOrderMs / 2);
+  assert.equal([await held(), await one(), await held()], [1, 'read', 0]);
 });
 
 test('a late cut fails only if a key of its range was written meanwhile', async () => {
