@@ -333,6 +333,27 @@ export const transactions: Topic = {
     assert.equal([await db.getEntry(a), await db.getEntry(b)], [before, undefined]);
   },
 
+  'an update that changes its value in place must return it': async ({ db, prefix }) => {
+    const carts = db.sublevel<string, string[]>(prefix, { valueEncoding: 'json' });
+    const forget = (cart: string[] = []): undefined => void cart.push('lost');
+    const add = (cart: string[] = []) => (cart.push('tea') ? cart : undefined);
+    await carts.put('a', []);
+    const changes = [forget, add, forget, () => undefined, add];
+    const ends = await all(changes.map((change) => carts.update('a', change).catch(codeOf)));
+    const refusal = 'THEMIS_CONFIG_INVALID';
+    assert.equal(
+      ends.map((end) => end === refusal),
+      changes.map((change) => change === forget),
+    );
+    await refused(
+      refusal,
+      carts.transaction((tx) => tx.update('a', forget)),
+    );
+    assert.equal(await carts.get('a'), ['tea', 'tea']);
+    await carts.transaction((tx) => tx.update('a', () => tx.del('a').then(() => undefined)));
+    assert.is(await carts.get('a'), undefined);
+  },
+
   'the condition of an update counts though it writes nothing': async ({ db, keys: [a, b] }) => {
     await db.put(a, 'v');
     const { version = 0 } = (await db.getEntry(a)) ?? {};

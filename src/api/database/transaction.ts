@@ -3,6 +3,7 @@
  * encodings or in those of a sublevel. Reads go through abstract-level, with the transaction among
  * their options; writes pass the hooks at the call, and are kept until the commit.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type {
   AbstractClearOptions,
   AbstractGetManyOptions,
@@ -31,6 +32,7 @@ import { type Lifetime, planIncrement } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   asNoCounter,
+  builtInOf,
   callOptions,
   incrementRefused,
   isHooked,
@@ -334,6 +336,10 @@ export class Transaction<K = string, V = string> {
     const old = await this.#resuming(this.#get(key(), options));
     const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
     if (value === undefined) {
+      // A function that calls `tx` may have written the key itself.
+      if (typeof old === 'object' && !call?.inner.length) {
+        await this.#checkUnchanged(key(), old, options);
+      }
       await this.#run.writes.check(this.#storedKey(key(), options), options);
       return value;
     }
@@ -348,6 +354,15 @@ export class Transaction<K = string, V = string> {
       call,
     );
     return value;
+  }
+
+  /** Throws THEMIS_CONFIG_INVALID if an update's function changed a JSON value, and returned none. */
+  async #checkUnchanged(key: K, old: V, options: UpdateOptions): Promise<void> {
+    const encoding = levelIn(this.#level, options).valueEncoding(options.valueEncoding as 'json');
+    // The application's own encoding need not decode equal objects twice.
+    if (builtInOf(encoding)?.name !== 'json+buffer') return;
+    if (isDeepStrictEqual(old, await this.#get(key, options))) return;
+    throw invalid('The function of update() changed its value, but returned undefined; return it.');
   }
 
   async #increment(
