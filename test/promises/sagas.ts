@@ -164,15 +164,24 @@ export const sagas: Topic = {
     const run = saga(db, prefix, {
       run: ({ input, key }) => calls.push(key) && (input === 'bad' ? fail() : input),
     });
-    const outcomes = [...(await all([run(1), run(1)])), await run(2)];
+    const outcomes = [...(await all([run(1), run(1)])), await run(1)];
     assert.equal(
       outcomes,
       times(3, () => ({ s0: 1 })),
     );
     assert.is(new Set(outcomes).size, 3, 'each caller has its own copy');
-    for (const input of ['bad', 'good']) await refused(compensated, run(input, `${prefix}2`));
+    for (let call = 0; call < 2; call++) await refused(compensated, run('bad', `${prefix}2`));
     assert.is(new Set(calls).size, 2);
     assert.is(calls.length, 2);
+  },
+
+  'the same id with another input is refused, at once or later': async ({ db, prefix }) => {
+    const run = saga(db, prefix, { run: ({ input }) => input });
+    const order = { item: 'tea', at: new Date(0) };
+    const other = () => refused('THEMIS_CONFIG_INVALID', run({ ...order, item: 'milk' }));
+    const [first] = await Promise.all([run(order), other()]);
+    await other();
+    assert.equal(await run({ at: order.at, item: 'tea', note: undefined }), first);
   },
 
   'a failed step is compensated, and then the earlier ones': async ({

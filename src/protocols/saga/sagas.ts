@@ -7,6 +7,7 @@
  * `sagaAbandonedMs`.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { assert, harmless, invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
@@ -103,7 +104,7 @@ export class Sagas<Tx> {
 
   /**
    * Runs a saga to its end and resolves with the results of its steps. Called again with the same
-   * id, it gives the outcome of the first call.
+   * id and input, it gives the outcome of the first call.
    */
   async run(name: string, input: unknown, id: string): Promise<Record<string, unknown>> {
     checkName('The id of a saga', id);
@@ -120,6 +121,12 @@ export class Sagas<Tx> {
       const record = await repeat(this.#closing, () => this.#begin(name, json, steps, id));
       if (record.name !== name) {
         throw invalid(`Saga ${id} is one of ${record.name}; give each saga an id of its own.`);
+      }
+      if (!isDeepStrictEqual(record.input, json)) {
+        throw invalid(
+          `Saga ${id} was begun with another input; give each saga an id of its own, and a retry ` +
+            'the same input.',
+        );
       }
       // Resumes an abandoned saga at once.
       if (!this.#running.has(id)) await this.#scan();
