@@ -63,6 +63,7 @@ export const releases: readonly Release[] = [
   { name: '0.2.0', commit: '1ca27a3d47d49cd73764bbfe1d3ac3cc102d5f7f', lacks: since030 },
   { name: '0.3.0', commit: 'c04613983d104bdd944de62b31d0ba2f221b714c', lacks: since040 },
   { name: '0.4.0', commit: '3999d65980aeb4b77f25f2ead13a4dc96bf268b2', lacks: [] },
+  { name: '0.5.0', commit: '92ebf6cd7964a6392f65e0b72f2570440e09f7bc', lacks: [] },
 ];
 
 export function has({ lacks }: Pick<Release, 'lacks'>, feature: Feature): boolean {
