@@ -184,6 +184,15 @@ export const sagas: Topic = {
     assert.equal(await run({ at: order.at, item: 'tea', note: undefined }), first);
   },
 
+  'an input or a result that JSON would destroy is refused': async ({ db, prefix }) => {
+    const values = [new Set(['tea']), { cents: Number.NaN }, [{ charge: Promise.resolve(1) }]];
+    const run = saga(db, prefix, { run: ({ input }) => values[input as number] });
+    for (const [at, value] of values.entries()) {
+      await refused('THEMIS_CONFIG_INVALID', run(value, prefix + at));
+      await refused(compensated, run(at, prefix + at));
+    }
+  },
+
   'a failed step is compensated, and then the earlier ones': async ({
     db,
     prefix,

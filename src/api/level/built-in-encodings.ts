@@ -7,6 +7,7 @@
 import { types } from 'node:util';
 import type { AbstractLevel } from 'abstract-level';
 import {
+  checkLosslessJson,
   copiedPart,
   invalid,
   isBytes,
@@ -117,26 +118,9 @@ function isWholeBase64(bytes: Buffer, text: string): boolean {
 function encodeJson(data: unknown): Buffer {
   if (isEncoded(data)) return data;
   const text: string | undefined = JSON.stringify(data);
-  const isLost = text === undefined || (text === 'null' && typeof data === 'number');
-  // The search is needed only where the text shows an empty object.
-  const lost = isLost ? data : text.includes('{}') ? emptiedIn(data) : null;
-  if (!isLost && lost === null) return utf8Bytes(text);
-  const advice = types.isPromise(lost)
-    ? 'Await it first.'
-    : 'Convert it, or give a keyEncoding or valueEncoding of your own.';
-  throw invalid(`The encoding json would destroy ${shown(lost)}. ${advice}`);
-}
-
-/** The first object whose content JSON would replace by `{}`; null for none. */
-function emptiedIn(data: unknown): object | null {
-  if (typeof data !== 'object' || data === null || 'toJSON' in data) return null;
-  if (types.isMap(data) || types.isSet(data)) return data.size > 0 ? data : null;
-  if (types.isPromise(data) || types.isAnyArrayBuffer(data) || types.isRegExp(data)) return data;
-  for (const member of Object.values(data)) {
-    const lost = emptiedIn(member);
-    if (lost !== null) return lost;
-  }
-  return null;
+  if (text === undefined) throw invalid(`The encoding json would destroy ${shown(data)}.`);
+  checkLosslessJson('The encoding json', data, text);
+  return utf8Bytes(text);
 }
 
 function jsonStringsFrom(prefix: unknown): EncodedSpan {

@@ -1,5 +1,5 @@
 /** The durable record of a saga, as JSON: everything that another process needs to resume it. */
-import { bufferOf, invalid, KiB, must } from '../../runtime/base/index.js';
+import { bufferOf, checkLosslessJson, invalid, KiB, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
 export type Direction = 'running' | 'compensating';
@@ -98,15 +98,18 @@ export function decodeRecord(bytes: Uint8Array): SagaRecord {
   return must(record, 'the record of a saga');
 }
 
-/** The value after a JSON round trip. Throws THEMIS_CONFIG_INVALID when it cannot be serialized. */
+/** The value after a JSON round trip. Throws THEMIS_CONFIG_INVALID if JSON cannot keep it. */
 export function jsonOf(what: string, value: unknown): unknown {
   if (value === undefined) return undefined;
+  let text: string | undefined;
   try {
-    const text: string | undefined = JSON.stringify(value);
-    return text === undefined ? undefined : JSON.parse(text);
+    text = JSON.stringify(value);
   } catch (error) {
     throw invalid(`${what} cannot be written as JSON: ${String(error)}`);
   }
+  if (text === undefined) return undefined;
+  checkLosslessJson(`${what} is stored as JSON, which`, value, text);
+  return JSON.parse(text);
 }
 
 /** Keys of the records. A saga's two keys share a hash tag, so they are in the same shard. */
