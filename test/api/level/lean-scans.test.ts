@@ -144,7 +144,9 @@ test('random programs have the same outcomes with and without the lean stage', a
       ({ type: value === null ? 'del' : 'put', key: keyOf(at), value, ...lifetime }) as never;
     await writer.batch(given.writes.map(operationOf));
 
-    const range: Record<string, unknown> = { ...given.options, ...(given.hasPrefix && { prefix }) };
+    const isWithin = (at: number) => String(keyOf(at)).startsWith(String(prefix));
+    const hasPrefix = given.hasPrefix && Object.values(given.bounds).every(isWithin);
+    const range: Record<string, unknown> = { ...given.options, ...(hasPrefix && { prefix }) };
     for (const [name, at] of Object.entries(given.bounds)) {
       range[given.isFlipped ? { gte: 'gt', lt: 'lte' }[name as 'lt'] : name] = keyOf(at);
     }
