@@ -137,7 +137,7 @@ export const expiry: Topic = {
   'an expired value is none for conditions': async ({ db, keys: [a] }) => {
     const feed = db.watch({ gte: a, lte: a });
     const expired = await putBrief(db, a);
-    const ifVersion = (await take(feed, 1))[0]?.version;
+    const ifVersion = (await take(feed, 1))[0]?.version ?? 0;
     await expired();
     await refused('THEMIS_VERSION_CONFLICT', db.put(a, 'v', { ifVersion }));
     await db.put(a, 'next owner', { ifAbsent: true, ttlMs: hourMs });
@@ -289,7 +289,7 @@ export const expiry: Topic = {
     for (let round = 0; round < 40; round++) {
       const others = round % 2 === 0 ? [] : [put(b)];
       await db.put(a, 'v', { expiresMs: Date.now() + hourMs });
-      const ifVersion = (await db.getEntry(a))?.version;
+      const ifVersion = (await db.getEntry(a))?.version ?? 0;
       const clock = { offsetMs: 0 };
       await withClock(clock, async () => {
         const renewed = outcome(db.batch([{ ...put(a, 'renewed'), ifVersion }, ...others]));

@@ -16,7 +16,6 @@ import {
   put,
   refused,
   type Topic,
-  until,
   wrong,
 } from './trial.js';
 
@@ -65,6 +64,10 @@ const clears: readonly Row[] = [
   ['clear', [{ key: 'a' }], /del or batch/],
   ['clear', [{ sublevel: undefined }], /sublevel is undefined/],
   ['clear', [{ prefix: 'a' }, { limit: 1 }], /one object/],
+  ['clear', [{ lte: 'b', lt: 'a' }], /lt is beside lte/],
+  ['clear', [{ gte: 'a', tenant: 7 }], /no option tenant/],
+  ['clear', [{ gte: 'a', olderThan: 1 }], /time into the key/],
+  ['clear', [{ gte: 'a', lease: undefined }], /takes no lease/],
   ['count', [{ tenant: 7 }], /no option tenant/],
   ['clear', [{ start: undefined }], /mean gte/],
   ['clear', [{ MATCH: 'a*' }], /mean prefix/],
@@ -81,7 +84,12 @@ const scans = ['iterator', 'keys', 'values', 'count'].flatMap((method): Row[] =>
   [method, [{ start: 'a' }], /mean gte/],
   [method, [{ end: 'a' }], /mean lt/],
   [method, [{ cursor: 'a' }], /mean gt/],
-  [method, [{ offset: 10 }], /mean gt/],
+  [method, [{ offset: 10 }], /previous page as gt/],
+  [method, [{ filter: () => false }], /filter its results/],
+  [method, [{ where: { a: 1 } }], /filter its results/],
+  [method, [{ orderBy: 'desc' }], /mean reverse/],
+  [method, [{ gte: 'a', lt: 'b', gt: 'ab' }], /gt is beside gte/],
+  [method, [{ prefix: 'a', gte: 'a', gt: 'ab' }], /gt is beside gte/],
   [method, [{ COUNT: 10 }], /mean limit/],
   [method, [{ $gte: 'a' }], /mean gte/],
   [method, [{ exclusiveStart: true }], /give gt/],
@@ -89,7 +97,26 @@ const scans = ['iterator', 'keys', 'values', 'count'].flatMap((method): Row[] =>
   [method, [{ gt: {} }], /keyEncoding/],
 ]);
 
+const guards = ['ifVersion', 'lease'].flatMap((name): Row[] => {
+  const [missing, advice] = [{ [name]: undefined }, new RegExp(`${name} is undefined`)];
+  return [
+    ['put', ['a', 'v', missing], advice],
+    ['put', ['a', 'v', { ...missing, ifAbsent: false }], advice],
+    ['del', ['a', missing], advice],
+    ['update', ['a', () => 'v', missing], advice],
+    ['increment', ['a', 1, missing], new RegExp(name)],
+    ['batch', [[put('a')], missing], advice],
+    ['batch', [[{ ...put('a'), ...missing }]], advice],
+  ];
+});
+
 const ofKeys: readonly Row[] = [
+  ...guards,
+  ['put', ['a', 'v', { version: 1 }], /mean ifVersion/],
+  ['put', ['a', 'v', { upsert: false }], /ifVersion and ifAbsent/],
+  ['increment', ['a', 1, { version: 1 }], /update does/],
+  ['del', ['a', 7], /ifVersion: 7/],
+  ['get', ['a', { select: ['name'] }], /whole value/],
   ['put', ['a', 'v', 'EX', 60], /ttlMs/],
   ['put', ['a', 'v', 60], /ttlMs/],
   ['put', ['a', 'v', () => 1], /no callback/],
@@ -117,6 +144,13 @@ const ofKeys: readonly Row[] = [
 const ofLevels: readonly Row[] = [
   ['watch', ['a'], anObject],
   ['watch', [{ revision: 1 }], /mean since/],
+  ['watch', [{ filter: () => false }], /no option filter/],
+  ['watch', [{ gte: 'a', gt: 'b' }], /gt is beside gte/],
+  ['count', [{ lte: 'b', lt: 'a' }], /lt is beside lte/],
+  ['transaction', [() => 1, { lease: undefined }], /lease is undefined/],
+  ['transaction', [() => 1, { readOnly: true }], /no option readOnly/],
+  ['sublevel', ['s', { prefix: 'a' }], /nest a sublevel/],
+  ['sublevel', ['s', { expiresMs: 1 }], /each write/],
   ['watch', [{ limit: 1 }], /no limit/],
   ['transaction', [() => 1, { timeout: 1 }], /mean timeoutMs/],
   ['transaction', [() => 1, { prefix: 'a' }], /calls of tx/],
@@ -131,6 +165,7 @@ const ofLevels: readonly Row[] = [
 const ofDatabases: readonly Row[] = [
   ['repair', ['a'], anObject],
   ['lease', ['a', { ttl: 1000 }], /mean ttlMs/],
+  ['lease', ['a', { duration: 1000 }], /no option duration/],
   ['events', [10], anObject],
   ['slo', [{ window: 60 }], /mean windowSeconds/],
 ];
@@ -169,10 +204,6 @@ function creditsOnce(write: (db: Themis, key: string, value: string) => Promise<
   });
 }
 
-/** Each warning comes once in a process. */
-const warnings: string[] = [];
-process.on('warning', ({ message }) => warnings.push(message));
-
 export const mistakes: Topic = {
   'a database refuses them, with the right spelling': async ({ db, keys, range }) => {
     await fill(db, keys);
@@ -205,6 +236,9 @@ export const mistakes: Topic = {
       ['put', [a, 'v', { ttl: 1 }], /mean ttlMs/],
       ['put', [a, {}], /valueEncoding/],
       ['del', [a, { ifMatch: 1 }], /mean ifVersion/],
+      ['put', [a, 'v', { ifVersion: undefined }], /ifVersion is undefined/],
+      ['del', [a, 7], /ifVersion: 7/],
+      ['write', [{ lease: undefined }], /lease is undefined/],
       ['write', [{ ttl: 1 }], /mean ttlMs/],
     ];
     await refusesAll(rows, (call) => call(wrong(own(db.batch().put(a, 'v')))));
@@ -213,49 +247,40 @@ export const mistakes: Topic = {
 
   'arguments that mean no harm pass': async ({ db, prefix }) => {
     const sublevel = db.sublevel(prefix);
-    const options = { author: 'ada', version: 2, sync: true, ttl: undefined };
+    const options = { author: 'ada', sync: true, ttl: undefined };
     await sublevel.put('a', 'v', wrong<object>(options));
     await sublevel.put('b', 'v', wrong<object>({ ttl: 3600, ttlMs: 3_600_000 }));
+    await sublevel.put('c', 'v', wrong<object>({ ifVersion: undefined, ifAbsent: true }));
     await sublevel.put('c', 'v', wrong(false));
     const mapped = (method: unknown) =>
       Promise.all(['a'].map(wrong<() => unknown>(method), sublevel));
     assert.equal(await mapped(sublevel.get), ['v']);
     assert.equal(await mapped(sublevel.getEntry), [await sublevel.getEntry('a')]);
     await mapped(sublevel.del);
-    await sublevel.clear(wrong<object>({ gt: undefined, gte: 'c', limit: undefined, reason: 1 }));
+    await sublevel.clear(wrong<object>({ gt: undefined, gte: 'c', limit: undefined }));
     assert.equal(await sublevel.keys(wrong<object>({ reverse: 1, limit: null })).all(), ['b']);
     await sublevel.clear({ limit: Number.MAX_SAFE_INTEGER });
     assert.is(await sublevel.count(wrong<object>({ highWaterMarkBytes: 1 })), 0);
   },
 
-  'an option that a released program may pass gets a warning': async ({ db, prefix }) => {
-    const sublevel = db.sublevel(prefix);
-    await sublevel.put('a', 'v', wrong<object>({ version: 1 }));
-    assert.equal(await sublevel.keys({ gte: 'a', gt: 'a', lte: 'a', lt: 'a' }).all(), ['a']);
-    await sublevel.clear(wrong<object>({ gte: 'a', owner: 'ada' }));
-    await sublevel.del('a', wrong<object>(7));
-    await sublevel
-      .sublevel('in', wrong<object>({ prefix: 'a' }))
-      .keys(wrong<object>({ where: 1 }))
-      .all();
-    const options = ['version', 'gt', 'lt', 'owner', 'prefix', 'where'];
-    for (const what of [...options.map((name) => `the option ${name};`), 'a number']) {
-      const start = `Themis ignores ${what}`;
-      await until(start, () => warnings.some((warning) => warning.startsWith(start)));
-    }
-  },
-
-  'a hook gets a near miss, with a warning': async ({ db, prefix }) => {
+  'hooks and listeners get unknown options, and excuse no mistake': async ({ db, prefix }) => {
     const [sublevel, seen] = [db.sublevel(prefix), [] as unknown[]];
-    sublevel.hooks.prewrite.add((operation) => void seen.push(Reflect.get(operation, 'maxAge')));
-    const options = wrong<object>({ maxAge: 1 });
+    const see = (options: object) => void seen.push(Reflect.get(options, 'author'));
+    sublevel.hooks.prewrite.add(see);
+    sublevel.on('clear', see);
+    const options = wrong<object>({ author: 'ada' });
+    await sublevel.clear(options);
     await sublevel.put('a', 'v', options);
     await sublevel.update('a', () => 'v', options);
     await sublevel.batch().put('a', 'v', options).write();
-    assert.equal(seen.slice(0, 3), [1, 1, 1]);
-    const warning = 'Themis ignores the option maxAge; did you mean ttlMs?';
-    await until('it warns', () => warnings.includes(warning));
-    assert.is(warnings.filter((one) => one === warning).length, 1);
+    assert.equal([...new Set(seen)], ['ada']);
+    const rows: Row[] = [
+      ...ofKeys,
+      ['put', ['a', 'v', { maxAge: 1 }], /mean ttlMs.*rename it/],
+      ['clear', [{ gte: 'a', olderThan: 1 }], /time into the key/],
+    ];
+    await refusesAll(rows, (call) => call(wrong(sublevel)));
+    assert.is(await sublevel.get('a'), 'v');
   },
 
   'an encoding refuses what it would destroy, as key and as value': async ({ db, prefix }) => {

@@ -51,11 +51,7 @@ function chained(level: Level, add: (batch: ReturnType<Level['batch']>) => unkno
 }
 
 /** A batch has a second operation, so that it usually spans two shards. */
-const other = ({ key }: Call) => ({
-  ...del(`${key}00`),
-  ifAbsent: undefined,
-  ifVersion: undefined,
-});
+const other = ({ key }: Call) => del(`${key}00`);
 
 export const methods = {
   put: ['put', ({ level, key, value, options }) => level.put(key, value, options)],
@@ -209,6 +205,7 @@ export const optionChecks = {
       await holds(cell, cell.written);
     },
   },
+  'an ifVersion that is undefined': invalid({ ifVersion: undefined }, conditional),
   'an ifVersion of 0': invalid({ ifVersion: 0 }, conditional),
   'an ifAbsent that is no boolean': invalid({ ifAbsent: 'yes' }, conditional),
   keyEncoding: {
@@ -360,7 +357,7 @@ export const options: Topic = {
     const level = db.sublevel(prefix);
     await level.put('a', 'v');
     const defaults = { ttlMs: hourMs, ifAbsent: true };
-    type Own = { expiresMs: number; ifVersion: number | undefined };
+    type Own = { expiresMs: number; ifVersion: number };
     const writes = [
       (own: Own) => level.batch([{ ...put('a'), ...own }], defaults),
       (own: Own) => level.batch().put('a', 'v', own).write(defaults),
@@ -368,7 +365,7 @@ export const options: Topic = {
     ];
     for (const [at, write] of writes.entries()) {
       const expiresMs = Date.now() + (100 + at) * hourMs;
-      await write({ expiresMs, ifVersion: (await level.getEntry('a'))?.version });
+      await write({ expiresMs, ifVersion: (await level.getEntry('a'))?.version ?? 0 });
       assert.is((await level.getEntry('a'))?.expiresMs, expiresMs);
     }
   },

@@ -8,6 +8,20 @@ import { fill, large, marked, numbered, put, refused, type Topic, take, wrong } 
 const names = ['a', 'b', 'b:', 'b:1', 'b:2', 'b:😀', 'b;', 'c'];
 const ofPrefix = ['b:', 'b:1', 'b:2', 'b:😀'];
 
+async function refusedEverywhere(level: Themis, range: object): Promise<void> {
+  const calls: (() => unknown)[] = [
+    () => level.iterator(range).next(),
+    () => level.keys({ ...range, reverse: true }).all(),
+    () => level.values(range)[Symbol.asyncIterator]().next(),
+    () => level.count(range),
+    () => level.clear(range),
+    () => level.watch(range).started(),
+    () => level.transaction((tx) => tx.keys(range).all()),
+    () => level.transaction((tx) => tx.count(range)),
+  ];
+  for (const call of calls) await refused('THEMIS_CONFIG_INVALID', call);
+}
+
 export const ranges: Topic = {
   'prefix works wherever a range does': async ({ db, prefix: outer, own }) => {
     const sublevel = wrong<Themis>(db.sublevel(outer));
@@ -44,15 +58,19 @@ export const ranges: Topic = {
     assert.ok((await empty.approximateSize()) < leastBytes);
   },
 
-  'bounds narrow a prefix, and never widen it': async ({ db, prefix }) => {
+  'bounds narrow a prefix, and must begin with it': async ({ db, prefix }) => {
     for (const keyEncoding of ['utf8', 'json']) {
       const level = wrong<Themis>(db.sublevel(prefix + keyEncoding, { keyEncoding }));
       await fill(level, names);
       const within = (bounds: object) => level.keys({ prefix: 'b:', ...bounds }).all();
-      assert.equal(await within({ gt: 'a', lte: 'c' }), ofPrefix);
       assert.equal(await within({ gt: 'b:', lt: 'b:2' }), ['b:1']);
-      assert.equal(await within({ gte: 'b:2', lte: 'b;' }), ['b:2', 'b:😀']);
-      assert.equal(await within({ gt: 'c' }), []);
+      assert.equal(await within({ gte: 'b:2', lte: undefined }), ['b:2', 'b:😀']);
+      assert.equal(await within({ gt: '' }), ofPrefix);
+      for (const bounds of [{ gt: 'a' }, { gte: '2' }, { lt: 'c' }, { lte: 'b;' }, { lt: '' }]) {
+        await refusedEverywhere(level, { prefix: 'b:', ...bounds });
+      }
+      await refusedEverywhere(level, { prefix: 'b:', gte: 'b:', gt: 'b:1' });
+      assert.equal(await level.keys().all(), names);
     }
   },
 
@@ -119,6 +137,53 @@ export const ranges: Topic = {
     assert.equal(await level.keys().all(), sorted);
     assert.equal(await level.keys({ prefix: ['u'] }).all(), users);
     assert.equal(await level.keys({ prefix: ['u'], gt: ['u', -0], limit: 1 }).all(), [['u', 2]]);
+  },
+
+  'a bound of tuples has the type of the stored keys, and begins with its prefix': async ({
+    db,
+    prefix,
+  }) => {
+    const level = db.sublevel<unknown, string>(prefix, { keyEncoding: 'tuple' });
+    const stored = [
+      ['name', 'ada'],
+      ['order', 3],
+      ['order', 10],
+      ['paid', new Date(5)],
+    ];
+    await fill(wrong(level), wrong(stored));
+    // The keys of a nested sublevel are no numbers.
+    await level.sublevel('nested', { keyEncoding: 'utf8' }).put('abcdefgh', 'v');
+    assert.equal(await level.keys({ prefix: ['name'], gte: ['name', 'a'] }).all(), [stored[0]]);
+    const slips = [
+      { prefix: ['order'], gte: ['order', '4'] },
+      { prefix: ['order'], lt: ['order', 4n] },
+      { gte: ['order', 1], lt: ['order', '9'] },
+      { gte: ['paid', 0], lte: ['paid', 9] },
+      { lt: ['paid', '2031'] },
+      { lt: [true] },
+      { prefix: ['order', '3'] },
+      { prefix: ['order'], lt: [4] },
+      { gte: ['order', 0], gt: ['order', 3] },
+    ];
+    for (const range of slips) await refusedEverywhere(wrong(level), range);
+    assert.is(await level.count({ gte: ['a'], lt: ['z'] }), stored.length);
+    assert.is(await level.count({ prefix: ['new'], gte: ['new', 1] }), 0);
+    await level.transaction(async (tx) => {
+      await tx.put(['order', 'draft'], 'v');
+      assert.is(await tx.count({ prefix: ['order'], gte: ['order', 'a'], lt: ['order', 'z'] }), 1);
+    });
+  },
+
+  'a clear that checks its bounds keeps its place among the writes': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix, { keyEncoding: 'tuple' });
+    await level.put([1], 'before');
+    await Promise.all([
+      refused('THEMIS_CONFIG_INVALID', level.clear({ gte: ['0'] })),
+      level.put([2], 'before'),
+      level.clear({ gte: [2] }),
+      level.put([3], 'after'),
+    ]);
+    assert.equal(await level.keys().all(), [[1], [3]]);
   },
 
   "tuples have the bytes of FoundationDB's format": marked({ forms: ['plain'] }, async ({ db }) => {

@@ -253,7 +253,7 @@ export const transactions: Topic = {
 
   'a condition sees the earlier writes of its transaction': async ({ db, keys: [a, b] }) => {
     await db.put(a, 'old');
-    const ifVersion = (await db.getEntry(a))?.version;
+    const ifVersion = (await db.getEntry(a))?.version ?? 0;
     const twice = (first: TransactionBatch<string, string>[0], second: typeof first) =>
       outcome(db.transaction((tx) => all([tx.batch([first]), tx.batch([second])])));
     const codes = [
@@ -388,7 +388,7 @@ export const transactions: Topic = {
   'a batch is written only if all its conditions hold': async ({ db, keys }) => {
     const [a, b, c, d] = keys;
     await fill(db, [a, d], 'old');
-    const ifVersion = (await db.getEntry(a))?.version;
+    const ifVersion = (await db.getEntry(a))?.version ?? 0;
     const held = [{ ...del(a), ifVersion }, { ...put(b), ifAbsent: true }, put(c)];
     await refused(conflict, db.batch([...held, { ...put(d), ifAbsent: true }]));
     assert.equal(await db.getMany([...keys]), ['old', undefined, undefined, 'old']);

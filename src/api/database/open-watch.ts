@@ -1,7 +1,13 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
+import { isThemisError } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { positionInvalid, readPosition, type WatchSince } from '../../store/watch/index.js';
+import {
+  type CommitStream,
+  positionInvalid,
+  readPosition,
+  type WatchSince,
+} from '../../store/watch/index.js';
 import {
   type AnyLevel,
   bytesOf,
@@ -59,19 +65,34 @@ export function openWatch<K, V>(
 ): Watch<K, V> {
   checkSignal(options.signal);
   const prefix = bytesOf(level.prefixKey(Buffer.alloc(0), 'buffer'));
-  const range = storedRange(level as AnyLevel, levelRange(level as AnyLevel, options));
+  const { boundCheck, ...bounds } = levelRange(level as AnyLevel, options);
+  const range = storedRange(level as AnyLevel, bounds);
   const keys = level.keyEncoding(options.keyEncoding as 'utf8');
   const values = level.valueEncoding(options.valueEncoding as 'utf8');
   const since = { ...sinceOf(options.since, opened), isOrdered: Boolean(options.ordered) };
-  const deferred = async () => (await open())?.watches.open(range, since) ?? null;
+  const streamOf = (store: PublicStore) => {
+    const stream = store.watches.open(range, since);
+    return boundCheck === undefined ? stream : streamAfter(boundCheck(store), stream);
+  };
+  const deferred = () => open().then((store) => store && streamOf(store));
   return new Watch<K, V>({
-    stream: opened?.watches.open(range, since) ?? deferred(),
+    stream: opened === null ? deferred() : streamOf(opened),
     values: reader,
     decodeKey: (key) => keys.decode(key.subarray(prefix.length)) as K,
     decodeValue: (value) => values.decode(value) as V,
     signal: options.signal,
     level,
   });
+}
+
+/** A watch outlasts an outage, so only a refusal ends it, and not a check that could not read. */
+async function streamAfter(checking: Promise<void>, stream: CommitStream): Promise<CommitStream> {
+  await checking.catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_CONFIG_INVALID')) return;
+    stream.close();
+    throw error;
+  });
+  return stream;
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */

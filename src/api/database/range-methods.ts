@@ -5,7 +5,6 @@ import { limits } from '../../runtime/config/index.js';
 import { pagesOf, reservedKeysStart } from '../../storage/state/index.js';
 import {
   type AnyLevel,
-  countedRange,
   EntryTally,
   isOptions,
   type KeyBounds,
@@ -41,9 +40,11 @@ interface Scanned {
 export async function countKeys(
   level: Scanned,
   call: OptionsCheck,
-  options: object | undefined,
+  given: object | undefined,
 ): Promise<number> {
-  const range = { ...countedRange(call, options), keys: false, values: false };
+  const options = call.check(given);
+  call.refuseUnknown(options);
+  const range = { ...options, keys: false, values: false };
   for (let tries = 1; ; tries++) {
     const tally = new EntryTally();
     let count = 0;

@@ -12,12 +12,12 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { isBytes, latin1, utf8Bytes } from '../../runtime/base/index.js';
+import { invalid, isBytes, latin1, utf8Bytes } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { levelOf, meantBy, type Sublevel, warnOfOption } from '../level/index.js';
+import { levelOf, meantBy, type Sublevel } from '../level/index.js';
 import type { CallbackScope } from './callback-scopes.js';
 import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
@@ -185,16 +185,17 @@ async function* listed(
 /** Only misspellings of these go unnoticed: a step without `name` or `run` is refused. */
 const optionalFields = ['compensate', 'attemptsMax', 'timeoutMs', 'isPivot'];
 
-/** Warns of misspelled or misplaced fields, which would be ignored silently. */
-export function warnOfSagaFields(definition: { readonly steps: readonly object[] }): void {
+/** Throws THEMIS_CONFIG_INVALID for a misspelled or misplaced field. `register` checks the rest. */
+export function checkSagaFields(definition: { readonly steps: readonly object[] }): void {
+  if (!Array.isArray(definition?.steps)) return;
   for (const [member, field] of nearMisses(definition, optionalFields)) {
-    warnOfOption(`Themis ignores the option ${member} of a saga; give ${field} to its steps.`);
+    throw invalid(`A saga has no option ${member}; give ${field} to its steps.`);
   }
-  for (const step of definition.steps) {
+  for (const step of definition.steps.map(Object)) {
     // A class may have `undo` beside `compensate`.
     const lacking = optionalFields.filter((field) => !(field in step));
     for (const [member, field] of nearMisses(step, lacking)) {
-      warnOfOption(`Themis ignores the option ${member} of a step; did you mean ${field}?`);
+      throw invalid(`A step of a saga has no option ${member}; did you mean ${field}?`);
     }
   }
 }

@@ -401,7 +401,7 @@ export class ThemisSublevel<Parent, K, V>
   }
 
   _clear(options: object): Promise<void> {
-    return base._clear.call(this, withEnd(options));
+    return forwarded(() => base._clear.call(this, withEnd(options)));
   }
 
   _iterator(options: object): object {

@@ -51,6 +51,7 @@ import {
   storedKey,
   type TupleScanOptions,
   type WriteConditions,
+  withoutIndex,
 } from '../level/index.js';
 import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackScope } from './callback-scopes.js';
@@ -204,7 +205,9 @@ export class Transaction<K = string, V = string> {
     return this.#write([{ type: 'put', key, value }], options);
   }
 
-  del(key: K, options?: TransactionWriteOptions<K, V>): Promise<void> {
+  del(key: K, options?: TransactionWriteOptions<K, V>): Promise<void>;
+  del(key: K, given?: TransactionWriteOptions<K, V>, array?: unknown): Promise<void> {
+    const options = withoutIndex(given, array);
     const { writes, scope } = this.#run;
     const isDone = options === undefined && writes.writeAtOnce(this.#level as AnyLevel, 'del', key);
     if (isDone) return scope.resumingWith(undefined);
@@ -437,6 +440,8 @@ export class Transaction<K = string, V = string> {
     });
     opening.catch(harmless('the iterator gets the error'));
     const iterate = (encoded: KeyRange): StoreCursor => {
+      // Further cursors serve the check of the bounds.
+      if (range !== undefined) return this.#attempt.iterate(encoded);
       range = encoded;
       return new WaitingCursor(opening.then((cursor) => must(cursor, 'a range gets a cursor')));
     };

@@ -1,12 +1,12 @@
 /**
- * Checks a caller's options against a row of call-table.ts. Unknown names pass, because
- * abstract-level hands them to hooks and listeners; a near miss of a known name does not.
+ * Checks a caller's options against a row of call-table.ts. A name that Themis recognizes as a
+ * mistake is refused, also where a hook would receive it.
  */
 import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { HeldLease } from '../../protocols/leases/index.js';
 import { invalid } from '../../runtime/base/index.js';
-import { meantBy, warnOfOption } from './near-misses.js';
+import { meantBy } from './near-misses.js';
 
 export interface ValueRule {
   readonly accepts: (value: unknown) => boolean;
@@ -25,20 +25,18 @@ export interface CallRow {
   readonly refuses?: Readonly<Record<string, string>>;
   /** Options of other libraries that have no counterpart, in lower case, each with advice. */
   readonly foreign?: Readonly<Record<string, string>>;
-  /** Names that released programs may pass without harm, but that look like an option. */
-  readonly warns?: Readonly<Record<string, string>>;
+  /** Unknown names pass: Level hands them to hooks, listeners and subclasses. */
+  readonly passesUnknown?: boolean;
   /** `keys.map(db.get, db)` passes an index in place of the options. */
   readonly ignoresIndex?: boolean;
-  /** With `ignoresIndex`: the warning for that number, which may be meant as an option. */
-  readonly indexWarning?: string;
   /** Only `undefined` stands for no options, and a near miss is refused whatever its value. */
   readonly isStrict?: boolean;
 }
 
 type NameRule =
-  | { readonly kind: 'free' | 'unknown' }
+  | { readonly kind: 'free' | 'guard' | 'unknown' }
   | { readonly kind: 'value'; readonly rule: ValueRule }
-  | { readonly kind: 'refused' | 'ignored'; readonly advice: string }
+  | { readonly kind: 'refused'; readonly advice: string }
   | { readonly kind: 'miss'; readonly advice: string; readonly meant: string | null };
 
 /** Bounds the cache of one row; further unknown names are examined at each call. */
@@ -54,32 +52,30 @@ export class OptionsCheck {
 
   /** `narrowing`: options that must not be inherited. */
   constructor(row: CallRow, narrowing: readonly string[]) {
-    const { takes, passes = [], refuses = {}, warns = {} } = row;
+    const { takes, passes = [], refuses = {} } = row;
     this.#row = row;
     this.#narrowing = narrowing;
     this.#suggested = Object.keys(takes).filter((name) => name !== 'transaction');
     for (const name of passes) this.#rules.set(name, { kind: 'free' });
     for (const [name, rule] of Object.entries(takes)) {
-      this.#rules.set(name, rule === null ? { kind: 'free' } : { kind: 'value', rule });
+      if (rule !== null) this.#rules.set(name, { kind: 'value', rule });
+      else this.#rules.set(name, { kind: isGuard(name) ? 'guard' : 'free' });
     }
     for (const [name, advice] of Object.entries(refuses)) {
       this.#rules.set(name, { kind: 'refused', advice });
-    }
-    for (const [name, advice] of Object.entries(warns)) {
-      this.#rules.set(name, { kind: 'ignored', advice });
     }
   }
 
   /**
    * Returns the options, or an empty object for none. Throws THEMIS_CONFIG_INVALID.
    *
-   * `isHooked`: code of the application gets the options and may use a name such as `ttl`, so a
-   * near miss only gives a warning.
+   * `isHooked`: code of the application gets the options, and may use a name such as `ttl`.
    */
   check<T extends object>(given: T | undefined, isHooked = false): Partial<T> {
     if (given === undefined) return noOptions;
     if (!isOptions(given)) return this.#absent(given);
     this.checkFields(given, isHooked);
+    if (this.#row.passesUnknown !== true) this.refuseUnknown(given);
     return given;
   }
 
@@ -90,21 +86,22 @@ export class OptionsCheck {
       const rule = this.#ruleOf(name);
       if (rule.kind === 'free' || rule.kind === 'unknown') continue;
       const value: unknown = Reflect.get(options, name);
-      if (rule.kind === 'miss') this.#checkMiss(options, name, rule, isHooked);
-      else if (rule.kind === 'refused' && isSet(name, value)) {
+      if (rule.kind === 'guard') checkGuard(options, name);
+      else if (rule.kind === 'miss') this.#checkMiss(options, name, rule, isHooked);
+      else if (rule.kind === 'refused' && (isGuard(name) || (value ?? false) !== false)) {
         throw invalid(`This call takes no ${name}; ${rule.advice}.`);
-      } else if (rule.kind === 'ignored' && !isHooked && isSet(name, value)) {
-        warnIgnored(name, `${rule.advice}.`);
       } else if (rule.kind === 'value' && value !== undefined && !rule.rule.accepts(value)) {
         throw invalid(`${name} is ${shown(value)}; give ${rule.rule.wanted}.`);
       }
     }
   }
 
-  /** The first name that is no option of the call. */
-  unknownIn(options: object): string | undefined {
-    const kinds: readonly NameRule['kind'][] = ['unknown', 'ignored'];
-    return Object.keys(options).find((name) => kinds.includes(this.#ruleOf(name).kind));
+  /** Throws THEMIS_CONFIG_INVALID for a name that is no option of the call. */
+  refuseUnknown(options: object): void {
+    for (const name in options) {
+      if (this.#ruleOf(name).kind !== 'unknown' || !this.#isGiven(options, name)) continue;
+      throw invalid(`There is no option ${name}; give an object such as ${this.#row.example}.`);
+    }
   }
 
   #checkMiss(
@@ -113,16 +110,19 @@ export class OptionsCheck {
     { advice, meant }: Extract<NameRule, { kind: 'miss' }>,
     isHooked: boolean,
   ): void {
-    const has = (option: string | null) => option !== null && Reflect.get(options, option) != null;
+    if (!this.#isGiven(options, name)) return;
     // A wrapper may have translated the option, and passed on both.
-    if (this.#row.isStrict !== true && (!has(name) || has(meant))) return;
-    if (!isHooked) throw invalid(`There is no option ${name}; ${advice}`);
-    warnIgnored(name, advice);
+    if (!this.#row.isStrict && meant !== null && this.#isGiven(options, meant)) return;
+    const renaming = isHooked ? ' If it is meant for a hook or listener, rename it.' : '';
+    throw invalid(`There is no option ${name}; ${advice}${renaming}`);
+  }
+
+  #isGiven(options: object, name: string): boolean {
+    return this.#row.isStrict === true || Reflect.get(options, name) != null;
   }
 
   #absent(given: unknown): object {
-    const { isStrict, ignoresIndex, indexWarning, example } = this.#row;
-    if (typeof given === 'number' && indexWarning !== undefined) warnOfOption(indexWarning);
+    const { isStrict, ignoresIndex, example } = this.#row;
     // `isTimed && { ttlMs }` is a way to give no options.
     if ((!given && !isStrict) || (typeof given === 'number' && ignoresIndex)) return noOptions;
     if (typeof given === 'function') {
@@ -134,15 +134,43 @@ export class OptionsCheck {
   #ruleOf(name: string): NameRule {
     const known = this.#rules.get(name);
     if (known !== undefined) return known;
-    const { foreign = {} } = this.#row;
-    const lower = name.toLowerCase();
-    const meant = meantBy(name, this.#suggested);
-    let rule: NameRule = { kind: 'unknown' };
-    if (Object.hasOwn(foreign, lower)) rule = { kind: 'miss', advice: `${foreign[lower]}.`, meant };
-    else if (meant !== null) rule = { kind: 'miss', advice: `did you mean ${meant}?`, meant };
+    const rule = this.#ruleOfUnknown(name);
     if (this.#rules.size < namesMax) this.#rules.set(name, rule);
     return rule;
   }
+
+  #ruleOfUnknown(name: string): NameRule {
+    const { foreign = {}, refuses = {} } = this.#row;
+    const lower = name.toLowerCase();
+    const meant = meantBy(name, this.#suggested);
+    if (Object.hasOwn(foreign, lower)) return { kind: 'miss', advice: `${foreign[lower]}.`, meant };
+    if (meant !== null) return { kind: 'miss', advice: `did you mean ${meant}?`, meant };
+    const refused = meantBy(name, Object.keys(refuses));
+    if (refused === null) return { kind: 'unknown' };
+    return { kind: 'refused', advice: `as for ${refused}, ${refuses[refused]}` };
+  }
+}
+
+/** A guard keeps a write from taking effect, so one that is `undefined` must not pass for none. */
+function isGuard(name: string): boolean {
+  return name === 'lease' || name === 'ifVersion';
+}
+
+/** Throws THEMIS_CONFIG_INVALID if this property of the options is a guard without a value. */
+export function checkGuard(options: object, name: string): void {
+  if (!isGuard(name) || Reflect.get(options, name) !== undefined) return;
+  if (name === 'lease') {
+    throw invalid('lease is undefined; give the result of db.lease(), or leave the option out.');
+  }
+  // `{ ifVersion: entry?.version, ifAbsent: !entry }` has a condition in either case.
+  if (Reflect.get(options, 'ifAbsent') === true) return;
+  const advice = 'give the version of getEntry, or ifAbsent: true for a key without a value';
+  throw invalid(`ifVersion is undefined; ${advice}.`);
+}
+
+/** The options of `del`. `keys.map(db.del, db)` passes an index and the array in their place. */
+export function withoutIndex<T>(given: T, array: unknown): T | undefined {
+  return typeof given === 'number' && Array.isArray(array) ? undefined : given;
 }
 
 function checkOwn(options: object, narrowing: readonly string[]): void {
@@ -163,18 +191,8 @@ export function isOptions(given: unknown): boolean {
 
 const toTag = Object.prototype.toString;
 
-/** A missing lease or version must not pass for none. */
-function isSet(name: string, value: unknown): boolean {
-  if (value === null) return name === 'lease' || name === 'ifVersion';
-  return value !== undefined && value !== false;
-}
-
 /** A caller's value in a message, without the contents of objects. */
 export function shown(value: unknown): string {
   const text = inspect(value, { depth: -1, maxStringLength: 40 });
   return typeof value === 'string' ? `the string ${text}` : text.slice(0, 60);
-}
-
-export function warnIgnored(name: string, advice: string): void {
-  warnOfOption(`Themis ignores the option ${name}; ${advice}`);
 }

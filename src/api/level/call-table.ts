@@ -94,18 +94,33 @@ const ofTransactions = {
 const noSnapshot = refusing('get, getStream and iterators of a database do', 'snapshot');
 const noConditions = refusing('put, del and batch do', ...conditions, 'lease');
 
-const read = { takes: ofReads, example: "{ valueEncoding: 'json' }", ignoresIndex: true };
+const read = {
+  takes: ofReads,
+  example: "{ valueEncoding: 'json' }",
+  foreign: refusing('a read gives the whole value', 'select', 'fields', 'projection'),
+  passesUnknown: true,
+  ignoresIndex: true,
+} satisfies CallRow;
 
-/** classic-level's options of iterators. */
-const tuning = ['highWaterMarkBytes', 'fillCache'];
-const foreignBounds = refusing('give gt, gte, lt or lte', 'exclusivestart', 'inclusiveend');
+/** classic-level's options of iterators, and the option of bound-types.ts. */
+const besideRanges = ['highWaterMarkBytes', 'fillCache', 'boundCheck'];
+const foreignBounds = {
+  ...refusing('give gt, gte, lt or lte', 'exclusivestart', 'inclusiveend', 'range'),
+  ...refusing('give the last key of the previous page as gt', 'offset', 'skip', 'page'),
+  ...refusing('put the time into the key, and give bounds', 'olderthan', 'newerthan', 'since'),
+};
+const filters = ['filter', 'where', 'query', 'except', 'exclude', 'suffix', 'regex'];
 
 const scan = {
   takes: ofRanges,
   example: "{ prefix: 'user:', limit: 10 }",
-  passes: tuning,
-  foreign: foreignBounds,
-  warns: refusing('a scan gives all keys of its range', 'filter', 'where'),
+  passes: besideRanges,
+  foreign: {
+    ...read.foreign,
+    ...foreignBounds,
+    ...refusing('a scan gives all keys of its range, so filter its results', ...filters),
+  },
+  passesUnknown: true,
 } satisfies CallRow;
 
 const write = {
@@ -117,24 +132,25 @@ const write = {
     ...refusing('call the method of tx', 'transaction', 'tx', 'txn', 'trx'),
     ...refusing('update keeps the TTL of a value', 'keepttl'),
     ...refusing('putVersioned and batchVersioned return the version', 'returnversion'),
+    ...refusing('the conditions are ifVersion and ifAbsent', 'condition', 'where', 'upsert'),
+    ...refusing('give its fields directly', 'options'),
   },
-  warns: refusing(
-    'the conditions of a write are ifVersion and ifAbsent',
-    ...['version', 'etag', 'condition', 'upsert', 'options'],
-  ),
+  passesUnknown: true,
 } satisfies CallRow;
 
 const clear = {
   takes: ofRanges,
   example: "{ prefix: 'cache:' }",
-  passes: ['sync', ...tuning],
+  passes: ['sync', ...besideRanges],
   refuses: noConditions,
   foreign: {
     ...write.foreign,
     ...foreignBounds,
     ...refusing('count tells how many keys a range has', 'dryrun', 'dry', 'preview'),
-    ...refusing('clear deletes a whole range, so use del or batch', 'key', 'filter', 'where'),
+    ...refusing('clear deletes a whole range, so use del or batch', 'key', ...filters),
   },
+  // `clearedRange` refuses them, unless a listener gets them.
+  passesUnknown: true,
   isStrict: true,
 } satisfies CallRow;
 
@@ -171,12 +187,7 @@ const rows = {
     isStrict: true,
   },
   write,
-  del: {
-    ...write,
-    example: '{ ifVersion: 7 }',
-    ignoresIndex: true,
-    indexWarning: 'Themis ignores a number after the key of del; give a version as { ifVersion }.',
-  },
+  del: { ...write, example: '{ ifVersion: 7 }' },
   update: { ...write, takes: { ...ofWrites, ...ofTransactions }, refuses: noSnapshot },
   increment: {
     ...write,
@@ -194,7 +205,13 @@ const rows = {
       ...refusing('a counter begins at 0, and update can bound it', 'initial', 'min', 'max'),
     },
   },
-  putStream: { ...write, takes: { ...ofWrites, bytesMax: null }, refuses: noConditions },
+  putStream: {
+    ...write,
+    takes: { ...ofWrites, bytesMax: null },
+    refuses: noConditions,
+    // It runs no hook.
+    passesUnknown: false,
+  },
   clear,
   /** `clear` of a transaction. */
   newestClear: { ...clear, refuses: { ...noSnapshot, ...noConditions } },
@@ -211,7 +228,11 @@ const rows = {
   },
   sublevel: {
     takes: named('keyEncoding', 'valueEncoding', 'separator', 'ttlMs'),
-    warns: { prefix: 'give it to each call with a range, or nest a sublevel' },
+    refuses: {
+      prefix: 'give it to each call with a range, or nest a sublevel',
+      ...refusing('give it to each write', 'expiresMs', ...conditions, 'lease'),
+    },
+    passesUnknown: true,
     example: "{ valueEncoding: 'json' }",
     ignoresIndex: true,
   },

@@ -5,6 +5,7 @@ import { invalid } from '../../runtime/base/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 import { overDefaults } from './batch-defaults.js';
 import { isSameEncoding } from './built-in-encodings.js';
+import { withoutIndex } from './call-options.js';
 import type { DelOption, EachOption } from './call-table.js';
 import { callOptions } from './call-table.js';
 import type { EncodedOperation } from './checked-write.js';
@@ -49,9 +50,10 @@ class ChainedBatch extends Batch {
     return this;
   }
 
-  override del(key: unknown, options?: object): this {
+  override del(key: unknown, given?: object, array?: unknown): this {
     // abstract-level's test suite passes a string in place of the options.
-    const { sublevel } = checkWrite(this.db, callOptions.del, optionsOf(options));
+    const options = typeof given === 'string' ? undefined : withoutIndex(given, array);
+    const { sublevel } = checkWrite(this.db, callOptions.del, options);
     // abstract-level would give the key the prefixes of both levels.
     if (sublevel && !isWithin(levelIn(this.db, { sublevel }), this.db)) {
       throw invalid('A chained batch deletes keys of its own level and below; use db.batch([]).');

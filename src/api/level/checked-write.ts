@@ -12,16 +12,16 @@ import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.js';
 import {
+  type CheckedConditions,
   expectedVersion,
   type VersionOptions,
   versionReceiver,
-  type WriteConditions,
 } from './conditional-writes.js';
 import { quotedKey } from './key-text.js';
 import { checkSignal, type SignalOptions } from './signals.js';
 
 /** An operation with an encoded key and value, and the options of its caller. */
-export type EncodedOperation = WriteConditions &
+export type EncodedOperation = CheckedConditions &
   Lifetime &
   SignalOptions & { readonly sublevel?: unknown } & (
     | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -44,7 +44,7 @@ export interface CheckedWrite {
 export function checkedWrite(
   encoded: readonly EncodedOperation[],
   clock: Clock,
-  options: SignalOptions & VersionOptions & Pick<WriteConditions, 'lease'> = {},
+  options: SignalOptions & VersionOptions & Pick<CheckedConditions, 'lease'> = {},
 ): CheckedWrite {
   const conditions: VersionRead[] = [];
   let signals = withSignal(null, options);

@@ -20,13 +20,18 @@ import { quotedKey } from './key-text.js';
 import { type BeforeSend, noSignal, sendCommit } from './signals.js';
 
 export interface WriteConditions {
-  /** Writes only if the key has the value of this version. */
-  readonly ifVersion?: number | undefined;
+  /** Writes only if the key has the value of this version. `undefined` is refused. */
+  readonly ifVersion?: number;
   /** Writes only if the key has no value. */
   readonly ifAbsent?: boolean | undefined;
-  /** Writes only while this lease is held; otherwise rejects with THEMIS_FENCED. */
+  /** Writes only while this lease is held, or rejects with THEMIS_FENCED. `undefined` is refused. */
   readonly lease?: Fence | undefined;
 }
+
+/** Conditions after the check of a caller's options, where undefined stands for none. */
+export type CheckedConditions = {
+  readonly [Name in keyof WriteConditions]?: WriteConditions[Name] | undefined;
+};
 
 declare module 'abstract-level' {
   interface AbstractPutOptions<K, V> extends WriteConditions {}
@@ -39,7 +44,7 @@ declare module 'abstract-level' {
 }
 
 /** The version that a write expects, 0 for no value, null for any. Throws THEMIS_CONFIG_INVALID. */
-export function expectedVersion({ ifVersion, ifAbsent }: WriteConditions): number | null {
+export function expectedVersion({ ifVersion, ifAbsent }: CheckedConditions): number | null {
   if (typeof (ifAbsent ?? false) !== 'boolean') {
     throw invalid(`ifAbsent is ${shown(ifAbsent)}; give true or false.`);
   }

@@ -4,6 +4,7 @@ import type { Attempt } from '../../protocols/transaction/index.js';
 import { invalid, type KeyRange } from '../../runtime/base/index.js';
 import type { ByteRange } from '../../storage/blob/index.js';
 import type { Lifetime, SourceOptions } from '../../store/writes/index.js';
+import type { BoundCheckOption } from './bound-types.js';
 import type { FormOptions } from './entry-form.js';
 import type { AnyLevel, KeyOptions } from './levels.js';
 import type { SignalOptions } from './signals.js';
@@ -32,11 +33,11 @@ export interface StreamOptions extends ByteRange, ReadOptions, KeyOptions {}
 
 export interface PutStreamOptions extends Lifetime, SourceOptions, Omit<KeyOptions, 'signal'> {}
 
-export interface ClearOptions extends KeyRange, ReadOptions {
+export interface ClearOptions extends KeyRange, ReadOptions, BoundCheckOption {
   readonly limit?: number;
 }
 
-export interface IteratorOptions extends KeyRange, ReadOptions, FormOptions {
+export interface IteratorOptions extends KeyRange, ReadOptions, FormOptions, BoundCheckOption {
   readonly tally?: EntryTally | undefined;
   readonly keys: boolean;
   readonly values: boolean;

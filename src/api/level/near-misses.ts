@@ -1,21 +1,22 @@
 /** Finds the option that a misspelled name, or the name of another library, stands for. */
 
-import { warnOnce } from '../../runtime/base/index.js';
 import { nearestWord } from '../../runtime/config/index.js';
 
-/** The options of Themis, with their names in Redis, Deno KV, lmdb-js and others. */
+/** The options of Themis, with their names in Redis, Prisma, Deno KV, lmdb-js and others. */
 const synonyms: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
     ttlMs: 'ttl ttlSeconds expireIn expiresIn expirationTtl maxAge lifetime ex px',
     expiresMs: 'expire expires expiresAt expireAt expiry expiration exat pxat',
-    ifAbsent: 'ifNotExists ifNoExists ifMissing ifNoneMatch nx noOverwrite overwrite',
-    ifVersion: 'expectedVersion ifMatch ifExists xx versionstamp',
+    ifAbsent:
+      'ifNotExists ifNoExists ifMissing ifNoneMatch nx noOverwrite overwrite skipDuplicates',
+    ifVersion: 'version etag cas expectedVersion ifMatch ifExists xx versionstamp',
     valueEncoding: 'encoding',
     sublevel: 'prefix namespace',
     signal: 'abortSignal',
     timeoutMs: 'timeout',
     attemptsMax: 'attempts maxAttempts retries maxRetries',
     compensate: 'undo rollback revert compensating compensations',
+    isolation: 'isolationLevel',
     lease: 'lock fence fencingToken leaseToken',
     waitMs: 'wait timeout timeoutMs',
     bytesMax: 'maxBytes',
@@ -26,12 +27,12 @@ const synonyms: ReadonlyMap<string, readonly string[]> = new Map(
     writesPerSecond: 'writes',
     dataBytes: 'data',
     prefix: 'match pattern startsWith beginsWith keyPrefix',
-    gt: 'cursor after startAfter offset skip $gt',
+    gt: 'cursor after startAfter $gt',
     gte: 'start from min startKey ge $gte',
     lt: 'end to before until $lt',
     lte: 'max endKey le $lte',
     limit: 'count take first pageSize',
-    reverse: 'rev desc descending order direction',
+    reverse: 'rev desc descending order orderBy sort direction',
   }).map(([option, names]) => [option, names.toLowerCase().split(' ')]),
 );
 
@@ -44,11 +45,5 @@ export function meantBy(name: string, known: readonly string[]): string | null {
   const synonym = known.find((option) => synonyms.get(option)?.includes(lower));
   if (synonym !== undefined) return synonym;
   const isNear = (option: string) => option.length >= misspelledLengthMin || option === lower;
-  const nearest = nearestWord(name, known.filter(isNear));
-  // `version` and `absent` are words of their own, which hooks may use.
-  return nearest?.toLowerCase() === `if${name}` ? null : nearest;
-}
-
-export function warnOfOption(message: string): void {
-  warnOnce('THEMIS_OPTION_IGNORED', message);
+  return nearestWord(name, known.filter(isNear));
 }

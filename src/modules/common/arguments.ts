@@ -1,7 +1,7 @@
 /** Checks the arguments of modules. No hook gets their options, so an unknown one is refused. */
 import type { AbstractSublevelOptions } from 'abstract-level';
 import type { SublevelOf } from '../../api/database/index.js';
-import { isOptions, meantBy, shown } from '../../api/level/index.js';
+import { checkGuard, isOptions, meantBy, shown } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 
 /** A database in any form and with any encodings. */
@@ -27,12 +27,16 @@ export function optionsAmong<T extends object>(
   if (given === undefined) return {};
   if (!isOptions(given)) throw invalid(`The options are ${shown(given)}; give an object.`);
   for (const name in given) {
-    if (names.includes(name)) continue;
-    const meant = meantBy(name, names);
-    const advice = meant === null ? `give ${names.join(', ')}.` : `did you mean ${meant}?`;
-    throw invalid(`There is no option ${name}; ${advice}`);
+    if (!names.includes(name)) throw unknownOption(name, names);
+    checkGuard(given, name);
   }
   return given;
+}
+
+function unknownOption(name: string, names: readonly string[]): Error {
+  const meant = meantBy(name, names);
+  const advice = meant === null ? `give ${names.join(', ')}.` : `did you mean ${meant}?`;
+  return invalid(`There is no option ${name}; ${advice}`);
 }
 
 /** Returns the value of an option. Throws THEMIS_CONFIG_INVALID. */

@@ -1,7 +1,8 @@
 /** Makes a write of several steps behave like one call of `tx`. */
 import type { Transaction, UpdateOptions } from '../../api/database/index.js';
 
-export interface JoinedWrite<Tx, T> extends Pick<UpdateOptions, 'lease' | 'signal'> {
+export interface JoinedWrite<Tx, T> extends Pick<UpdateOptions, 'signal'> {
+  readonly lease?: UpdateOptions['lease'] | undefined;
   readonly run: (tx: Tx) => Promise<T>;
 }
 
@@ -27,7 +28,8 @@ export function joinTransaction<K, V, T>(
     result = await write.run(tx);
   };
   const { lease, signal } = write;
-  const written = tx.update(key, change, { ...encodings, lease, signal }).then(() => result);
+  const options = { ...encodings, signal, ...(lease !== undefined && { lease }) };
+  const written = tx.update(key, change, options).then(() => result);
   // The transaction reports the error, so it must not count as unhandled.
   void Promise.allSettled([written]);
   return written;

@@ -24,6 +24,7 @@ export {
   type EncodingOption,
   type MetricsRegistry,
   nodeOptionNames,
+  optionMeantBy,
   refuseInlineCommit,
   type ThemisOptions,
   type ValidatedOptions,

@@ -239,11 +239,18 @@ const levelOptions: ReadonlyMap<string, string> = new Map([
   ['noSync', 'durability'],
 ]);
 
+const optionNames: readonly string[] = optionTable.map((option) => option.name);
+
+/** The option that a name is, or probably stands for; null for none. */
+export function optionMeantBy(name: string): string | null {
+  if (optionNames.includes(name)) return name;
+  return levelOptions.get(name) ?? nearestWord(name, optionNames);
+}
+
 function refuseUnknown(given: Readonly<Record<string, unknown>>): void {
-  const names: readonly string[] = optionTable.map((option) => option.name);
   for (const key of Object.keys(given)) {
-    if (names.includes(key)) continue;
-    const meant = levelOptions.get(key) ?? nearestWord(key, names);
+    const meant = optionMeantBy(key);
+    if (meant === key) continue;
     const advice =
       meant === null
         ? 'Leave it out; docs/reference/OPTIONS.md lists the options.'

@@ -3,7 +3,7 @@ import { relative, resolve } from 'node:path';
 import { refuseSecretAsPath, ThemisError } from '../../runtime/base/index.js';
 import {
   isUrl,
-  optionTable,
+  optionMeantBy,
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,
@@ -58,8 +58,12 @@ export function pinnedOptions(options: ValidatedOptions): ValidatedOptions {
   return { ...options, ...paths, location: pinned(location) };
 }
 
+/**
+ * Leaves out the options of hooks, and classic-level's `cacheSize`, which packages pass to any Level
+ * class. A misspelled option stays, for the validation to refuse.
+ */
 function knownOptions(options: ThemisOptions): ThemisOptions {
   if (typeof options !== 'object' || options === null) return options;
-  const known = new Set<string>(optionTable.map(({ name }) => name));
-  return Object.fromEntries(Object.entries(options).filter(([name]) => known.has(name)));
+  const isKnown = (name: string) => name !== 'cacheSize' && optionMeantBy(name) !== null;
+  return Object.fromEntries(Object.entries(options).filter(([name]) => isKnown(name)));
 }

@@ -91,7 +91,8 @@ async function run(
   const send = (one: ValueOf<typeof write>, at: number, version: number): Promise<unknown> => {
     const value = `${values++}`.padEnd(one.value === 'large' ? inlineBytesMax + 1 : 0);
     const ifVersion = { current: version, stale: version + 1_000 }[one.condition as string];
-    const terms = { ifAbsent: one.condition === 'absent', ifVersion };
+    const terms =
+      ifVersion === undefined ? { ifAbsent: one.condition === 'absent' } : { ifVersion };
     const timed = one.value === 'timed' ? { ...terms, ttlMs: 60_000_000 } : terms;
     if (one.kind === 'del') return level.del(keyAt(at), terms);
     if (one.kind === 'clear') return level.clear({ gte: keyAt(at), lte: keyAt(at) });
@@ -239,7 +240,7 @@ test('lean and general transactions and conditional writes are serializable toge
         let outcome: 'committed' | 'aborted' = 'committed';
         if (one.kind === 'conditional') {
           const old = await db.getEntry(written);
-          const terms = { ifVersion: old?.version, ifAbsent: old === undefined };
+          const terms = old === undefined ? { ifAbsent: true } : { ifVersion: old.version };
           await db.put(written, appended(listOf(old?.value)), terms).catch((error: unknown) => {
             assert.is(codeOf(error), 'THEMIS_VERSION_CONFLICT');
             outcome = 'aborted';

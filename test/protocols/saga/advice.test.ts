@@ -2,24 +2,29 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sagaList } from '../../../src/api/database/unfinished-work.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { SagaWorld } from './saga-world.js';
 
-async function warningsOf(definition: object): Promise<string[]> {
+/** The message that refuses the saga; empty if the saga runs. */
+async function refusalOf(definition: object): Promise<string> {
   const { db, until } = await new SagaWorld().begin();
-  const warnings: string[] = [];
-  const listener = ({ message }: Error) => warnings.push(message);
-  process.on('warning', listener);
-  db.registerSaga('order', { steps: [], ...definition });
-  await until(db.saga('order', null, { id: 'id' }));
-  await until(db.close());
-  process.off('warning', listener);
-  return warnings.map((text) => text.replace('Themis ignores the option ', ''));
+  try {
+    db.registerSaga('order', { steps: [], ...definition });
+    await until(db.saga('order', null, { id: 'id' }));
+    return '';
+  } catch (error) {
+    assert.is(codeOf(error), 'THEMIS_CONFIG_INVALID');
+    // The name is still free.
+    db.registerSaga('order', { steps: [{ name: 'a', run }] });
+    return messageOf(error);
+  } finally {
+    await until(db.close());
+  }
 }
 
 const run = (): void => undefined;
 
-test('members of a step that stand beside its fields give no warning', async () => {
+test('members of a step that stand beside its fields pass', async () => {
   class Charge {
     readonly name = 'charge';
     readonly names = [];
@@ -34,10 +39,10 @@ test('members of a step that stand beside its fields give no warning', async () 
     }
     readonly attemptsMax = 1;
   }
-  assert.equal(await warningsOf({ steps: [new Charge()], description: 'an order' }), []);
+  assert.is(await refusalOf({ steps: [new Charge()], description: 'an order' }), '');
 });
 
-test('a near miss of a field gives one warning, also as a method, and the saga runs', async () => {
+test('a near miss of a field is refused, also as a method', async () => {
   class Undoable {
     rollback(): void {}
   }
@@ -45,20 +50,17 @@ test('a near miss of a field gives one warning, also as a method, and the saga r
     readonly name = 'charge';
     run = run;
   }
-  const steps = [
-    { name: 'a', run, compensation: run, retries: 3 },
-    { name: 'b', run, compensation: run, timeout: 1, pivot: true },
-    new Charge(),
+  const step = { name: 'a', run };
+  const refusals: [definition: object, advice: RegExp][] = [
+    [{ steps: [step], timeoutMs: 1 }, /give timeoutMs to its steps/],
+    [{ steps: [step], maxAttempts: 3 }, /give attemptsMax to its steps/],
+    [{ steps: [{ ...step, compensation: run }] }, /compensation; did you mean compensate/],
+    [{ steps: [{ ...step, retries: 3 }] }, /retries; did you mean attemptsMax/],
+    [{ steps: [{ ...step, pivot: true }] }, /pivot; did you mean isPivot/],
+    [{ steps: [step, new Charge()] }, /rollback; did you mean compensate/],
+    [{ steps: [null] }, /name of a step/],
   ];
-  assert.equal(await warningsOf({ steps, timeoutMs: 1, maxAttempts: 3 }), [
-    'timeoutMs of a saga; give timeoutMs to its steps.',
-    'maxAttempts of a saga; give attemptsMax to its steps.',
-    'compensation of a step; did you mean compensate?',
-    'retries of a step; did you mean attemptsMax?',
-    'timeout of a step; did you mean timeoutMs?',
-    'pivot of a step; did you mean isPivot?',
-    'rollback of a step; did you mean compensate?',
-  ]);
+  for (const [definition, advice] of refusals) assert.match(await refusalOf(definition), advice);
 });
 
 test('get and resume of a record that is read too late fail as unavailable', async () => {

@@ -136,9 +136,9 @@ test('a transaction of a caller runs again when the owner writes what it has rea
     assert.equal(await owner.getMany(['a', 'b']), ['11', 'new']);
     const entry = await caller.getEntry('a');
     assert.equal(entry, await owner.getEntry('a'));
-    await caller.put('a', 'conditional', { ifVersion: entry?.version });
+    await caller.put('a', 'conditional', { ifVersion: entry?.version ?? 0 });
     assert.is(
-      await codeOfFailure(caller.put('a', 'late', { ifVersion: entry?.version })),
+      await codeOfFailure(caller.put('a', 'late', { ifVersion: entry?.version ?? 0 })),
       'THEMIS_VERSION_CONFLICT',
     );
     const failed = new RangeError('of the callback');
