@@ -2,8 +2,7 @@
 import * as assert from 'uvu/assert';
 import { type QueryPage, typed } from '../../src/index.js';
 import { withClock } from '../fixtures/thread-clock.js';
-import { warningsOf } from './explanations.js';
-import { alone, hourMs, refused, type Topic, type Trial, times, wrong } from './trial.js';
+import { hourMs, outcome, refused, type Topic, type Trial, times, wrong } from './trial.js';
 
 interface Task {
   id: number;
@@ -66,16 +65,32 @@ export const collectionPages: Topic = {
     const released = { name: 'old', fields: ['a.b'], unique: false, id: 'i', state: 'ready' };
     await db.put(`!$!${prefix}`, JSON.stringify({ format: 1, key: ['id'], indexes: [released] }));
     for (const added of [['a.b'], { fields: ['id'], nulls: 'first' }] as const) {
-      const things = await db.collection(prefix, { key: ['id'], indexes: { old: ['a.b'], added } });
+      const things = await db.collection(prefix, { key: ['id'], indexes: { added } });
       await things.putMany([
         { id: 1, a: { b: 1 } },
         { id: 2, 'a.b': 2 },
       ]);
-      assert.equal(ids(await things.by('old').page()), [2]);
+      assert.is(await db.count({ prefix: `!$${prefix}$old!` }), 1);
       assert.equal([await things.by('added').count(), await format()], [2, 2]);
       await things.dropIndex('added');
       assert.is(await format(), 1);
     }
+    const withOld = db.collection(prefix, { key: ['id'], indexes: { old: ['a.b'] } });
+    await refused('THEMIS_COLLECTION_CHANGED', withOld);
+  },
+
+  'an index that cannot reach the value that it names is refused': async ({ db, prefix }) => {
+    const record = { id: 1, mails: ['a'], lines: [{ sku: 's' }], map: new Map([['k', 1]]) };
+    const fields = ['mails.0', 'mails[0]', 'lines.*.sku', 'lines[].sku', 'mails.length', 'map.k'];
+    const things = await db.collection(prefix, { key: ['id'] });
+    const indexed = (field: string) =>
+      db.collection(prefix, { key: ['id'], indexes: { by: [field] } });
+    await things.put(record);
+    for (const field of [...fields, '-id', 'id desc'])
+      await refused('THEMIS_RECORD_INVALID', indexed(field));
+    await things.put({ id: 1, mails: { 0: 'a' } });
+    assert.is(await (await indexed('mails.0')).by('by').count(), 1);
+    await refused('THEMIS_RECORD_INVALID', things.put(record));
   },
 
   'an index with nulls keeps records with an empty field': async (trial) => {
@@ -167,25 +182,72 @@ export const collectionPages: Topic = {
     await refused('THEMIS_CURSOR_INVALID', byDue.page({ ...ada, startsWith: 'a', cursor }));
   },
 
-  'a bound of another type than its field is reported': alone(async (trial) => {
+  'a cursor shows no key, and cannot be forged': async (trial) => {
+    const { db, prefix } = trial;
+    const openMembers = (to: typeof db) =>
+      to.collection(prefix, { key: ['mail'], indexes: { byName: ['name'] } });
+    const [members, theirs] = [await openMembers(db), await openMembers(await trial.another())];
+    await members.putMany(times(3, (at) => ({ mail: `hidden${at}`, name: `hidden${at}` })));
+    for (const sorted of [
+      (all: typeof members) => all,
+      (all: typeof members) => all.by('byName'),
+    ]) {
+      for (const options of [{ limit: 1 }, { filter: () => false, scanLimit: 1 }]) {
+        const { cursor = '' } = await sorted(members).page(options);
+        const { records, previous = '' } = await sorted(theirs).page({ cursor });
+        assert.is(records.length, 2);
+        for (const bytes of [cursor, previous].map((one) => Buffer.from(one, 'base64url'))) {
+          assert.not(bytes.includes('hidden'));
+          bytes.writeUInt8(bytes.readUInt8(20) ^ 1, 20);
+          const forged = { cursor: bytes.toString('base64url') };
+          await refused('THEMIS_CURSOR_INVALID', sorted(members).page(forged));
+        }
+      }
+    }
+  },
+
+  'a key or bound of another type than its field is refused': async (trial) => {
     const tasks = await openTasks(trial, [task(1), task(2, { due: null })]);
     const upTo = (due: unknown) => ({ ...ada, lte: ['ada', wrong<Date>(due)] }) as const;
-    const rows: [() => Promise<unknown>, string[]][] = [
-      [() => tasks.by('first').page(upTo(day(1))), []],
-      [() => tasks.by('first').page(upTo('2030-01-01')), ['date', 'string']],
-      [() => tasks.by('last').count(upTo(0)), ['date', 'number']],
-      [() => tasks.by('byDue').values(upTo(0n)).next(), ['date', 'bigint']],
-      [() => trial.db.transaction((tx) => tx.in(tasks).get(wrong(['1']))), ['number', 'string']],
-      [() => tasks.put(task(3, { due: wrong<Date>(true) })), []],
-      [() => tasks.by('byDue').page(upTo(false)), []],
+    const key = wrong<[number]>(['1']);
+    const calls = (to: Omit<typeof tasks, 'watch'>) => [
+      () => to.by('first').page(upTo('2030-01-01')),
+      () => to.by('first').count(upTo(0)),
+      () => to.by('first').values(upTo(0n)).next(),
+      () => to.by('first').page({ prefix: [wrong<string>(7)] }),
+      () => to.by('first').page({ ...ada, startsWith: '2030' }),
+      () => to.get(key),
+      () => to.getMany([[1], key]),
+      () => to.getEntry(key),
+      () => to.update(key, (old) => old),
+      () => to.del(key),
+      () => to.clear({ gt: key }),
+      () => to.clear({ lt: key }),
     ];
-    for (const [query, types] of rows) {
-      const warnings = await warningsOf('THEMIS_BOUND_MISMATCH', query);
-      assert.equal(warnings.join().match(/(?<=the type )\w+/g) ?? [], types);
+    for (const [at, call] of calls(tasks).entries()) {
+      await refused(invalid, call());
+      const inTx = trial.db.transaction(async (tx) => await calls(wrong(tx.in(tasks)))[at]?.());
+      await refused(invalid, inTx);
     }
-    await refused(invalid, tasks.clear({ gt: [wrong<number>('2')] }));
-    assert.is(await tasks.count(), 3);
-  }),
+    assert.is(await tasks.count(), 2);
+    await tasks.put(task(3, { due: wrong<Date>(true) }));
+    assert.equal(ids(await tasks.by('byDue').page({ prefix: ['ada', wrong<Date>(true)] })), [3]);
+  },
+
+  'a bound outside its prefix is refused': async (trial) => {
+    const events = await trial.db.collection(trial.prefix, { key: ['tenant', 'time'] });
+    await events.putMany([1, 9].map((time) => ({ tenant: 7, time })));
+    for (const name of ['gt', 'gte', 'lt', 'lte']) {
+      for (const range of [1, 9].map((time) => ({ prefix: [7] as const, [name]: [time] }))) {
+        await refused(invalid, events.page(range));
+        await refused(invalid, events.count(range));
+        await refused(invalid, events.clear(range));
+        assert.is(await outcome(() => events.watch(range)), invalid);
+      }
+    }
+    await events.clear({ prefix: [7], lt: [7, 5] });
+    assert.equal((await events.page()).records, [{ tenant: 7, time: 9 }]);
+  },
 
   'mistakes are refused': async (trial) => {
     const tasks = await openTasks(trial, [task(1)]);

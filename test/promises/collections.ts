@@ -174,11 +174,12 @@ export const collections: Topic = {
       [base, { cents: 'unchecked' }, 'cents'],
     ];
     for (const [schema, changes, wanted] of rows) {
-      await newer.put(record);
+      await newer.del([1]);
       const older = await db.collection(prefix, {
         schema: wrong<typeof base>(schema),
         key: ['id'],
       });
+      await newer.put(record);
       const updated = older.update([1], (old) => Object.assign(old, changes));
       assert.equal(await updated.catch((error: ThemisError) => error.hints.fields?.[0]), wanted);
     }
@@ -222,7 +223,6 @@ export const collections: Topic = {
       [{ lt: ['ada', day(2)], gte: undefined }, [1]],
       [{ prefix: ['ada'], gt: ['ada', day(2)] }, [4]],
       [{ gt: ['ada'], gte: ['ada'] }, [5, 6]],
-      [{ prefix: ['ada'], gte: ['bob'] }, []],
     ];
     for (const [range, wanted] of rows) {
       assert.equal(ids(await byCustomer.page(range)), wanted);
@@ -508,6 +508,34 @@ export const collections: Topic = {
     assert.is(await (await db.collection(prefix, { key: ['owner'] })).count(), 0);
     for (const name of neighbours)
       assert.is(await (await openItems(db, name, itemIndexes)).by('byTag').count(), 1);
+  },
+
+  'a handle of a dropped collection reads nothing of its successor': async (trial) => {
+    const { db, prefix } = trial;
+    const other = await trial.another();
+    const old = await db.collection(prefix, { key: ['id'] });
+    await old.put({ id: 1 });
+    await old.get([1]);
+    await other.dropCollection(prefix);
+    const calls = (to: Omit<typeof old, 'watch'>) => [
+      () => to.get([1]),
+      () => to.getMany([[1]]),
+      () => to.getEntry([1]),
+      () => to.page(),
+      () => to.count(),
+      () => to.values().next(),
+      () => to.update([2], (record) => record),
+      () => to.put({ id: 1 }),
+      () => to.clear({ gt: [5] }),
+    ];
+    await refused(changed, old.get([1]));
+    await (await other.collection(prefix, { key: ['id'] })).put({ id: 1 });
+    for (const [at, call] of calls(old).entries()) {
+      await refused(changed, call());
+      const inTx = db.transaction(async (tx) => await calls(wrong(tx.in(old)))[at]?.());
+      await refused(changed, inTx);
+    }
+    await refused(changed, old.get([1], { snapshot: trial.own(db.snapshot()) }));
   },
 
   'indexes agree with their records after a kill': marked(

@@ -327,6 +327,8 @@ export const migrations: Topic = {
     const release = (numbered: object) =>
       outcome(() => openPeople(db, prefix, wrong({ migrations: numbered })));
     const others = [toCents, roles, { defaults: { ...first(0).defaults, team: 'none' } }];
+    await openPeople(db, prefix, { migrations: { 1: first(1) } });
+    assert.is(await release({ 1: { defaults: { ...first(1).defaults, role: 'guest' } } }), changed);
     for (const later of [{}, { 2: toCents }]) {
       await openPeople(db, prefix, { migrations: { 1: first(1), ...later } });
       for (const other of others) assert.is(await release({ 1: other, ...later }), changed);

@@ -1,12 +1,12 @@
 /**
- * The cursors of pages. A cursor is base64url of a checksum, and of a key without its sublevel.
+ * The cursors of pages. A cursor goes to a browser, and its key may be that of a record that a filter
+ * has rejected. So it is sealed: base64url of the encrypted flags and key of its position.
  *
- * The checksum covers the key and the query's scope: its index, `prefix` and `startsWith`. Its seed
- * has the direction of the query and the flags of the position. The other bounds may move between
- * two pages. The checksum only catches mistakes; `spanFrom` keeps a forged cursor within the range.
+ * The seal covers the query's direction and scope: its index, `prefix` and `startsWith`. The other
+ * bounds may move between two pages.
  */
 import { crc32 } from 'node:zlib';
-import { copyBytes, ScratchBytes, ThemisError } from '../../runtime/base/index.js';
+import { latin1, ThemisError } from '../../runtime/base/index.js';
 import {
   type GivenBounds,
   higher,
@@ -16,11 +16,18 @@ import {
   sharedSpan,
   spanAfter,
 } from './ranges.js';
+import { sealed, unsealed } from './sealed-bytes.js';
 
 export interface CursorQuery {
   readonly sorting: Sorting;
   readonly scope: StoredSpan;
   readonly reverse: boolean;
+  readonly secret: string;
+  /**
+   * Releases up to 0.5.0 did not seal cursors, and browsers and jobs may have stored those. Anyone
+   * can forge them, and so probe for the keys that a filter rejects.
+   */
+  readonly takesPlain: boolean;
 }
 
 /** The point from which a page is read. */
@@ -31,22 +38,23 @@ export interface CursorPosition {
   readonly includesKey: boolean;
 }
 
+const flags = { reverse: 1, isBackward: 2, includesKey: 4 } as const;
 const checksumBytes = 4;
-const checkedBytes = new ScratchBytes();
 
 export function cursorAt(query: CursorQuery, position: CursorPosition): string {
-  const { gte, lt } = query.scope;
-  const { key, isBackward, includesKey } = position;
-  const checked = checkedBytes.take(gte.length + lt.length + key.length);
-  checked.set(gte);
-  checked.set(lt, gte.length);
-  checked.set(key, gte.length + lt.length);
-  const seed = (query.reverse ? 1 : 0) | (isBackward ? 2 : 0) | (includesKey ? 4 : 0);
-  const start = query.sorting.prefix.length;
-  const bytes = Buffer.allocUnsafe(checksumBytes + key.length - start);
-  bytes.writeUInt32LE(crc32(checked, seed));
-  copyBytes(bytes, checksumBytes, key, start, key.length - start);
-  return bytes.toString('base64url');
+  const key = position.key.toString('latin1', query.sorting.prefix.length);
+  const text = String.fromCharCode(flagsOf(query, position)) + key;
+  return sealed(query.secret, contextOf(query), text).toString('base64url');
+}
+
+function flagsOf({ reverse }: CursorQuery, { isBackward, includesKey }: CursorPosition): number {
+  const ofPosition = (isBackward ? flags.isBackward : 0) | (includesKey ? flags.includesKey : 0);
+  return ofPosition | (reverse ? flags.reverse : 0);
+}
+
+/** The start of a scope determines its end. */
+function contextOf({ scope, reverse }: CursorQuery): string {
+  return `${reverse} ${latin1(scope.gte)}`;
 }
 
 /** The position of the page on the other side of the same point. */
@@ -62,21 +70,38 @@ export function parseCursor(
   cursor: unknown,
 ): CursorPosition {
   const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url');
-  const key = Buffer.concat([query.sorting.prefix, bytes.subarray(checksumBytes)]);
-  if (isWithin(key, span) || isWithin(key, sharedSpan(query.sorting, bounds))) {
-    for (const isBackward of [false, true]) {
-      for (const includesKey of [false, true]) {
-        const position = { key, isBackward, includesKey };
-        if (cursorAt(query, position) === cursor) return position;
-      }
-    }
-    // The checksum of 0.3.0 covers all bounds.
-    const after = { key, isBackward: false, includesKey: false };
-    if (cursorAt({ ...query, scope: span }, after) === cursor) return after;
-  }
+  const position =
+    bytes.toString('base64url') === cursor
+      ? (sealedPosition(query, bytes) ?? plainPosition(query, span, bytes))
+      : undefined;
+  const isOfRange = ({ key }: CursorPosition) =>
+    isWithin(key, span) || isWithin(key, sharedSpan(query.sorting, bounds));
+  if (position !== undefined && isOfRange(position)) return position;
   const message =
     'The cursor is of no page with this index, prefix and direction; begin again without a cursor.';
   throw new ThemisError('THEMIS_CURSOR_INVALID', message);
+}
+
+function sealedPosition(query: CursorQuery, bytes: Buffer): CursorPosition | undefined {
+  const text = unsealed(query.secret, contextOf(query), bytes);
+  if (text === null) return undefined;
+  const key = Buffer.concat([query.sorting.prefix, Buffer.from(text.slice(1), 'latin1')]);
+  return positionAt(key, text.charCodeAt(0));
+}
+
+/** A checksum and the key. The checksum covers the scope, or in 0.3.0 the span; the flags seed it. */
+function plainPosition(query: CursorQuery, span: StoredSpan, bytes: Buffer) {
+  if (!query.takesPlain || bytes.length < checksumBytes) return undefined;
+  const key = Buffer.concat([query.sorting.prefix, bytes.subarray(checksumBytes)]);
+  const checked = [query.scope, span].map(({ gte, lt }) => Buffer.concat([gte, lt, key]));
+  return [0, flags.isBackward, flags.includesKey, flags.isBackward | flags.includesKey]
+    .map((bits) => positionAt(key, bits))
+    .find((one) => checked.some((all) => crc32(all, flagsOf(query, one)) === bytes.readUInt32LE()));
+}
+
+function positionAt(key: Buffer, bits: number): CursorPosition {
+  const has = (flag: number) => (bits & flag) !== 0;
+  return { key, isBackward: has(flags.isBackward), includesKey: has(flags.includesKey) };
 }
 
 function isWithin(key: Buffer, { gte, lt }: StoredSpan): boolean {

@@ -1,7 +1,8 @@
 /** The definition of a collection, as a program gives it and as the store keeps it. */
+import { randomUUID } from 'node:crypto';
 import type { Themis, Transaction } from '../../api/database/index.js';
 import { shown } from '../../api/level/index.js';
-import { invalid, ThemisError } from '../../runtime/base/index.js';
+import { invalid, must, ThemisError } from '../../runtime/base/index.js';
 import type { QueryCondition } from '../../storage/state/index.js';
 import { checkName, optionsAmong } from '../common/index.js';
 import { isPath } from './field-paths.js';
@@ -20,7 +21,7 @@ export type ByteTransaction = Transaction<Buffer, Buffer>;
 export type CollectionReader = ByteDatabase | ByteTransaction;
 
 export interface StoredIndex extends IndexShape {
-  /** Tells the index from an earlier one of its name. */
+  /** Tells the index from an earlier one of its name. It is random, and seals the index's cursors. */
   readonly id: string;
   /** Writes keep an index from `building` on, queries need `ready`, and neither uses `dropping`. */
   readonly state: 'building' | 'ready' | 'dropping';
@@ -39,6 +40,13 @@ export interface StoredShape extends Revisions {
 
 export interface StoredDefinition {
   readonly format: number;
+  /**
+   * Tells the collection from an earlier one of its name. Only its creation sets this. A release up
+   * to 0.5.0 sets neither this nor `secret`, and drops both when it changes the definition.
+   */
+  readonly id?: string | undefined;
+  /** Seals the cursors in the order of the key. */
+  readonly secret?: string | undefined;
   readonly key: readonly string[];
   readonly indexes: readonly StoredIndex[];
   /** Absent without migrations and computed fields. */
@@ -101,11 +109,23 @@ export function parsedDefinition(bytes: Buffer): StoredDefinition {
   throw new ThemisError('THEMIS_FORMAT_NEWER', message);
 }
 
-/** Every write and every query of an index reads the definition, which seldom changes. */
+export function newDefinition(key: readonly string[]): Omit<StoredDefinition, 'format'> {
+  return { id: randomUUID(), key, indexes: [] };
+}
+
+/**
+ * Every write and every query of an index reads the definition, which seldom changes. `id` is that
+ * of the layout's first read.
+ */
 const lastRead = new WeakMap<
   CollectionLayout,
-  QueryCondition & { readonly definition: StoredDefinition }
+  QueryCondition & { readonly definition: StoredDefinition; readonly id: string | undefined }
 >();
+
+/** Only for a layout whose collection is open. */
+export function lastDefinition(layout: CollectionLayout): StoredDefinition {
+  return must(lastRead.get(layout), 'the opening has read the definition').definition;
+}
 
 export function shapeIn({ shape }: Pick<StoredDefinition, 'shape'>): StoredShape {
   return shape ?? firstShape;
@@ -151,7 +171,7 @@ export function readyCondition(
   return isReadyIn(last.definition, index) ? last : null;
 }
 
-/** Throws THEMIS_COLLECTION_CHANGED unless the collection exists, with the layout's key. */
+/** Throws THEMIS_COLLECTION_CHANGED unless this is the layout's collection, with its key. */
 export function definitionIn(
   layout: CollectionLayout,
   bytes: Buffer | undefined,
@@ -164,12 +184,15 @@ export function definitionIn(
     const advice = `db.collection or "themis collection drop ${layout.name}" finishes that`;
     throw definitionChanged(layout, `is being dropped; ${advice}`);
   }
+  const { id } = last ?? definition;
+  if (definition.id !== undefined && definition.id !== id)
+    throw definitionChanged(layout, 'was dropped and created again; call db.collection again');
   const [stored, given] = [definition, layout].map(({ key }) => JSON.stringify(key));
   if (stored !== given) {
     const advice = 'for another key, copy the records into a collection of another name';
     throw definitionChanged(layout, `has the key ${stored}, not ${given}; ${advice}`);
   }
-  lastRead.set(layout, { key: layout.definitionKey, value: bytes, definition });
+  lastRead.set(layout, { key: layout.definitionKey, value: bytes, definition, id });
   return definition;
 }
 
@@ -185,11 +208,11 @@ export function putDefinition(
   layout: CollectionLayout,
   given: Omit<StoredDefinition, 'format'>,
 ): Promise<void> {
-  const { key, indexes, dropId } = given;
+  const { id, secret = randomUUID(), key, indexes, dropId } = given;
   const { revision, computed } = shapeIn(given);
   const shape = revision > 0 || computed.length > 0 ? given.shape : undefined;
   const format = formatFor({ key, indexes, shape, dropId });
-  const definition: StoredDefinition = { format, key, indexes, shape, dropId };
+  const definition: StoredDefinition = { format, id, secret, key, indexes, shape, dropId };
   return tx.put(layout.definitionKey, Buffer.from(JSON.stringify(definition)), asBuffers);
 }
 

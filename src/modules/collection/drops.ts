@@ -16,6 +16,7 @@ import {
   readDefinition,
   type StoredIndex,
 } from './definition.js';
+import { outwaitLeases } from './drop-check.js';
 import { asBuffers, CollectionLayout } from './layout.js';
 import { keysInSteps, wholeSpan } from './ranges.js';
 
@@ -58,6 +59,7 @@ export async function finishDrop(
       },
       { signal },
     );
+  await outwaitLeases();
   for (const span of layout.spans) {
     for await (const keys of keysInSteps(db, span)) if (!(await remove(keys))) return;
   }

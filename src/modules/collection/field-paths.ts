@@ -31,6 +31,34 @@ export function fieldValues(record: FieldRecord, field: string): unknown[] {
   return values;
 }
 
+/** A step that other databases apply to an array: `mails.0`, `mails[0]`, `mails.*` or `mails[]`. */
+const elementStep = /^(?:-?\d+|[*$]|)$/;
+/** The marks of other databases around a name: `-placed`, `&mail`, `*tags` or `placed desc`. */
+const marks = /^[-+&*\s]+|\s+(?:asc|desc)?$/gi;
+
+/**
+ * For a field that has no `fieldValues`: whether it still names a value of the record, with a mark,
+ * by a position in an array, a key of a map or a length, or through nested arrays. No index follows
+ * such a path.
+ */
+export function isBeyondPaths(record: FieldRecord, field: string): boolean {
+  if (!/\W/.test(field)) return false;
+  const steps = field.replace(marks, '').replaceAll(']', '').split(/[.[]/);
+  return steps[0] !== field && namesValue(record, steps);
+}
+
+function namesValue(value: unknown, steps: readonly string[]): boolean {
+  if (value === null || value === undefined) return false;
+  const [step, ...rest] = steps;
+  if (isList(value)) {
+    const isOfElement = step !== undefined && elementStep.test(step);
+    return [...value].some((one) => namesValue(one, isOfElement ? rest : steps));
+  }
+  if (step === undefined) return true;
+  if (hasFields(value)) return namesValue(ownField(value, step), rest);
+  return value instanceof Map ? namesValue(value.get(step), rest) : step === 'length';
+}
+
 /** Replaces each value of a field, and copies only what changes. `change` gets a list as a whole. */
 export function mapField(record: FieldRecord, field: string, change: ValueChange): FieldRecord {
   const steps = Object.hasOwn(record, field) ? [field] : field.split('.');

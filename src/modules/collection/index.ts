@@ -3,7 +3,6 @@
  * Invariants: every write reads the stored definition in its transaction, so each index that is
  * ready has exactly the entries of the records, whichever release of a program wrote them.
  */
-export { partType } from './bound-types.js';
 export { openCollection } from './collection.js';
 export { readDefinitions, unfinishedPasses } from './definition.js';
 export { fieldValues, mapElements, mapField } from './field-paths.js';

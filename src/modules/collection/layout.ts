@@ -27,11 +27,10 @@ import {
   messageOf,
   ThemisError,
   toTagged,
-  warnOnce,
 } from '../../runtime/base/index.js';
 import { recordKeyOf, type StampedJoin, stampedRecord } from '../../storage/state/index.js';
 import { cborEncoding, PageDecoder, unusual } from '../common/index.js';
-import { fieldValues, isList, isPath, ownField } from './field-paths.js';
+import { fieldValues, isBeyondPaths, isList, isPath, ownField } from './field-paths.js';
 import { RecordShape, type Revisions, storedCopy } from './record-shape.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -210,16 +209,15 @@ export class CollectionLayout {
     });
   }
 
-  /** The values of a field that the record itself lacks. */
+  /** The values of a field that the record itself lacks. Throws THEMIS_RECORD_INVALID. */
   #nested({ name, hasPaths }: IndexShape, record: Fields, field: string): unknown[] | null {
     const values = isPath(field) ? fieldValues(record, field) : [];
-    if (values.length === 0) return null;
-    if (hasPaths) return values;
-    const message =
-      `The index ${name} of ${this.name} is of Themis 0.3.0, and does not follow the path ` +
-      `${field}. Add it again under another name.`;
-    warnOnce('THEMIS_OPTION_IGNORED', message);
-    return null;
+    if (values.length > 0) return hasPaths ? values : null;
+    if (!isBeyondPaths(record, field)) return null;
+    const why =
+      `has a value for "${field}" that the index ${name} cannot reach: an index takes only names ` +
+      'of fields, joined by dots. Drop that index, and index the plain field or a computed one.';
+    throw invalidRecord(why, [field]);
   }
 
   /** The value of each of a record's entries. */

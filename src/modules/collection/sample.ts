@@ -1,4 +1,10 @@
-/** Warns at the opening if stored records do not have the shape that the program expects. */
+/**
+ * Checks a few stored records at each opening, to find a forgotten migration.
+ *
+ * A record that lacks a value is refused: reads would break its type, and indexes would miss it.
+ * A stored value that only fails a check is read and indexed correctly. It gets a warning, because
+ * it may be the output of a transform, or fail a check such as "is in the future".
+ */
 import { abortable, type SignalOptions } from '../../api/level/index.js';
 import { harmless, warnOnce } from '../../runtime/base/index.js';
 import { keepProcessAlive, nodeTimers, unlessRefused, within } from '../../runtime/io/index.js';
@@ -7,6 +13,7 @@ import {
   asBuffers,
   type CollectionLayout,
   type Fields,
+  invalidRecord,
   keyText,
   revisionOfRecord,
 } from './layout.js';
@@ -19,19 +26,27 @@ const recordsPerEnd = 16;
 /** A slow schema or shard delays the opening by this many milliseconds at most. */
 const sampleMs = 2_000;
 
-export async function warnOfMisfits(
+/** Rejects with THEMIS_RECORD_INVALID. */
+export async function checkSample(
   db: ByteDatabase,
   layout: CollectionLayout,
-  schema: StandardSchema<unknown> | undefined,
-  { signal }: SignalOptions,
+  { schema, signal }: SignalOptions & { readonly schema?: StandardSchema<unknown> | undefined },
 ): Promise<void> {
   if (schema === undefined && layout.shape.computed.length === 0) return;
-  const sampled = checkSample(db, layout, schema).catch(
+  const sampled = worstMisfit(db, layout, schema).catch(
     harmless('a read of these records gets the error'),
   );
-  await abortable(signal, () => within(nodeTimers(), sampleMs, sampled)).finally(
+  const misfit = await abortable(signal, () => within(nodeTimers(), sampleMs, sampled)).finally(
     keepProcessAlive(),
   );
+  if (!misfit) return;
+  const why =
+    `${misfit.why}. To convert the stored records, open ${layout.name} with ` +
+    `migrations: { ${layout.shape.revision + 1}: (record) => ({ ...record, … }) }. ` +
+    'If the schema fails its own output, give a schema of the stored records.';
+  const error = invalidRecord(why, misfit.fields);
+  if (misfit.needsMigration) throw error;
+  warnOnce(error.code, error.message);
 }
 
 /** Null if a stored record has the program's computed fields, and fits its schema. */
@@ -42,15 +57,16 @@ export function misfitOfStored(
 ): Misfit | null | Promise<Misfit | null> {
   const lacking = shape.computed.find((field) => !Object.hasOwn(record, field));
   if (lacking !== undefined)
-    return { why: `lacks the computed field ${lacking}`, fields: [lacking] };
+    return { why: `lacks the computed field ${lacking}`, fields: [lacking], needsMigration: true };
   return schema === undefined ? null : misfitOf(schema, shape.withoutComputed(record));
 }
 
-async function checkSample(
+/** Its `why` begins with the record's key. */
+async function worstMisfit(
   db: ByteDatabase,
   layout: CollectionLayout,
   schema: StandardSchema<unknown> | undefined,
-): Promise<void> {
+): Promise<Misfit | undefined> {
   const range = { ...asBuffers, ...wholeSpan(layout.records), limit: recordsPerEnd };
   const entries = await db.iterator(range).all();
   const last = entries[recordsPerEnd - 1]?.[0];
@@ -59,18 +75,13 @@ async function checkSample(
       ...(await db.iterator({ ...range, ...spanAfter(range, last), reverse: true }).all()),
     );
   }
-  const { shape } = layout;
+  const misfits: Misfit[] = [];
   for (const [key, value] of entries) {
+    // The rehearsal checks the records of an earlier release, and a later release checks its own.
+    if (revisionOfRecord(value) !== layout.shape.revision) continue;
     const record = unlessRefused(() => layout.read(value, key));
-    // The records of a later release are that release's concern.
-    if (record === null || revisionOfRecord(value) > shape.revision) continue;
-    const why = (await misfitOfStored(layout, schema, record))?.why;
-    if (why === undefined) continue;
-    const message =
-      `The stored record ${keyText(key)} ${why}. Reads and indexes have such records as they ` +
-      `are stored. To convert them, open ${layout.name} with ` +
-      `migrations: { ${shape.revision + 1}: (record) => ({ ...record, … }) }.`;
-    warnOnce('THEMIS_RECORD_INVALID', message);
-    return;
+    const misfit = record && (await misfitOfStored(layout, schema, record));
+    if (misfit) misfits.push({ ...misfit, why: `${keyText(key)} ${misfit.why}` });
   }
+  return misfits.find(({ needsMigration }) => needsMigration) ?? misfits[0];
 }

@@ -9,6 +9,8 @@ export interface Misfit {
   /** Continues "The record …". */
   readonly why: string;
   readonly fields: readonly string[];
+  /** The record lacks a value that the program relies on. Otherwise it only fails a check. */
+  readonly needsMigration: boolean;
 }
 
 /** The hints of an error have all issues. */
@@ -58,7 +60,11 @@ export function misfitOf(
   record: unknown,
 ): Misfit | null | Promise<Misfit | null> {
   const thrown = (error: unknown): Misfit => {
-    return { why: `makes its schema throw: ${messageOf(error)}`, fields: [] };
+    return {
+      why: `makes its schema throw: ${messageOf(error)}`,
+      fields: [],
+      needsMigration: false,
+    };
   };
   try {
     const result = validated(schema, record);
@@ -70,13 +76,25 @@ export function misfitOf(
 }
 
 function misfitIn(result: SchemaResult<unknown>, record: unknown): Misfit | null {
-  if (result.issues !== undefined) return described(result.issues);
+  if (result.issues !== undefined) {
+    const { why, fields, paths } = described(result.issues);
+    return { why, fields, needsMigration: paths.some((path) => lacksPath(record, path)) };
+  }
   const path = firstRetyped(record, result.value);
   if (path === null) return null;
   return {
     why: `lacks ${path.join('.')} in the type that its schema gives it`,
     fields: path.slice(0, 1),
+    needsMigration: true,
   };
+}
+
+/** A value of another shape may be the output of a transform, so it lacks nothing. */
+function lacksPath(value: unknown, [step, ...rest]: readonly (string | number)[]): boolean {
+  if (step === undefined || !(typeof step === 'number' ? Array.isArray : hasFields)(value))
+    return false;
+  const parent = value as object;
+  return !Object.hasOwn(parent, step) || lacksPath(Reflect.get(parent, step), rest);
 }
 
 /** The path of a value that the schema has added, or converted to another type. */

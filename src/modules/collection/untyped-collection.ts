@@ -4,11 +4,11 @@
  * caller vouches for the work of migrations that are functions, and for computed fields.
  */
 import type { Themis } from '../../api/database/index.js';
-import type { SignalOptions } from '../../api/level/index.js';
+import { type SignalOptions, storedParts } from '../../api/level/index.js';
 import { assert, invalid, latin1, messageOf } from '../../runtime/base/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import { cborEncoding, checkName, optionsAmong, wholeNumber } from '../common/index.js';
-import { storedPart } from './bound-types.js';
+import { tuplesIn } from './bound-types.js';
 import { type CheckOptions, checkCollection, type IndexCheck } from './check.js';
 import {
   type ByteDatabase,
@@ -18,6 +18,7 @@ import {
   definitionChanged,
   definitionIn,
   isReadyIn,
+  newDefinition,
   parsedDefinition,
   putDefinition,
   readDefinition,
@@ -105,12 +106,14 @@ export class UntypedCollection {
     const exported = optionsAmong(given, ['key', 'indexes', 'shape']);
     const indexes = checkedIndexes(exported.indexes);
     const key = checkedFields(exported.key, 'key');
-    const layout = new CollectionLayout(name, key, recordShape(shapeIn(exported)));
+    const shape = recordShape(shapeIn(exported));
     const definition = await db.transaction(
       async (tx) => {
+        // A layout keeps the id that it first reads, and a discarded run may have created that id.
+        const layout = new CollectionLayout(name, key, shape);
         const bytes = await tx.get(layout.definitionKey, asBuffers);
         if (bytes === undefined)
-          await putDefinition(tx, layout, { key, indexes: [], shape: exported.shape });
+          await putDefinition(tx, layout, { ...newDefinition(key), shape: exported.shape });
         return await readDefinition(tx, layout);
       },
       { signal },
@@ -183,8 +186,13 @@ export class UntypedCollection {
   }
 
   /** A stored value of the field after `head`, with the type of `like` if there is such a value. */
-  storedPart(index: string | null, head: readonly unknown[], like: unknown): Promise<unknown> {
-    return storedPart(this.#db, this.sorting(index), head, like, { signal: this.#signal });
+  async storedPart(
+    index: string | null,
+    head: readonly unknown[],
+    like: unknown,
+  ): Promise<unknown> {
+    const stored = tuplesIn(this.#db, this.sorting(index), { signal: this.#signal });
+    return (await storedParts(stored, head, like))?.[head.length];
   }
 
   /** The records of a range, at one point in time. */

@@ -1,11 +1,12 @@
 /** Compares a program's definition of a collection with the stored one. Nothing here does I/O. */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual, types } from 'node:util';
-import { invalid, warnOnce } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import { cborEncoding } from '../common/index.js';
 import {
   definitionChanged,
   indexesMax,
+  newDefinition,
   type StoredDefinition,
   type StoredIndex,
   type StoredShape,
@@ -49,7 +50,7 @@ export function planUpgrade(
     throw invalid(`${layout.name} would have more than ${indexesMax} indexes; drop some.`);
   const migrates = !wanted.keepsShape && shape.migrated < layout.shape.revision;
   return {
-    definition: { key: layout.key, indexes, shape },
+    definition: { ...(found ?? newDefinition(layout.key)), indexes, shape },
     named,
     builds: named.filter(({ state }) => state === 'building'),
     migrates,
@@ -67,10 +68,11 @@ function plannedIndex(
   const [has, wants] = [stored, wanted].map(({ fields, unique, nulls }) =>
     JSON.stringify({ fields, unique, nulls }),
   );
-  if (has === wants) return stored;
+  if (has === wants && stored.hasPaths === wanted.hasPaths) return stored;
+  const why = has === wants ? 'of Themis 0.3.0, which follows no paths' : `with ${has}`;
   const advice =
     'give the new index another name, and call dropIndex when no process uses the old one';
-  throw definitionChanged(layout, `has an index ${wanted.name} with ${has}; ${advice}`);
+  throw definitionChanged(layout, `has an index ${wanted.name} ${why}; ${advice}`);
 }
 
 function plannedShape(layout: CollectionLayout, found: StoredDefinition | undefined): StoredShape {
@@ -129,13 +131,13 @@ function checkSameStep(
     (one) => !types.isDate(defaults[one]) && !isDeepStrictEqual(defaults[one], step.defaults[one]),
   );
   if (field === undefined) return;
-  const why = `Migration ${number} of ${layout.name} has run with another default for ${field}`;
-  warnOnce('THEMIS_COLLECTION_CHANGED', `${why}, which its records keep; ${advice}.`);
+  const why = `has run migration ${number} with another default for ${field}`;
+  throw definitionChanged(layout, `${why}; write the value that its records got, ${advice}`);
 }
 
 /**
  * Describes a migration by what stays the same in every start of a program. A bundler changes the
- * source of a function, and a default may be a time, a random value or a setting.
+ * source of a function, and a default may be `new Date()`.
  */
 function signature(step: MigrationStep): string {
   if (step.kind === 'function') return 'a function';

@@ -40,6 +40,7 @@ import {
 } from './passes.js';
 import { rehearse } from './rehearsal.js';
 import { RehearsedResults } from './rehearsed-results.js';
+import { checkSample } from './sample.js';
 import type { IndexProgress, MigrationProgress, StandardSchema } from './types.js';
 import { planUpgrade, type UpgradePlan, type WantedDefinition } from './upgrade-plan.js';
 import { addEntries, nameOfKey, type RecordChange, writeChanges } from './writes.js';
@@ -75,16 +76,19 @@ export class CollectionUpgrade {
   }
 
   /** Resolves when the named indexes are ready. Writes nothing if the store is up to date. */
-  async run(): Promise<{ indexes: readonly StoredIndex[]; isNew: boolean }> {
+  async run(): Promise<readonly StoredIndex[]> {
     const [db, layout, options] = [this.#db, this.#layout, this.#options];
     let { found, dropId } = await this.#find();
     let plan = planUpgrade(layout, found, options);
-    const isNew = found === undefined;
+    if (found !== undefined && !options.keepsShape && !plan.addsComputed)
+      await checkSample(db, layout, options);
     if (dropId !== undefined) await finishDrop(db, layout, dropId, options);
     while (found === undefined || hasJobs(plan) || plan.addsComputed) {
       const ofCurrent = plan.addsComputed ? 'computed' : undefined;
       const results = new RehearsedResults();
       const obsolete = await rehearse(db, layout, plan, { ...options, ofCurrent, results });
+      // The rehearsal of a new computed field comes first, since its errors say more.
+      if (plan.addsComputed) await checkSample(db, layout, options);
       await this.#finishIndexDrops(found);
       const jobs = await this.#transact((tx) => this.#begin(tx, obsolete));
       if (hasJobs(jobs)) {
@@ -95,10 +99,18 @@ export class CollectionUpgrade {
       found = await this.#transact((tx) => readDefinition(tx, layout));
       plan = planUpgrade(layout, found, options);
     }
-    // A process that may only read leaves the drops to the next writer.
-    const refusals = ['THEMIS_READ_ONLY', 'THEMIS_PERMISSION_DENIED'];
+    // A process that may only read leaves the drops and the secret to the next writer.
+    const refusals = ['THEMIS_READ_ONLY', 'THEMIS_PERMISSION_DENIED', 'THEMIS_DISK_FULL'];
     await unlessRejected(this.#finishIndexDrops(found), ...refusals);
-    return { indexes: plan.named, isNew };
+    if (found.secret === undefined) await unlessRejected(this.#addSecret(), ...refusals);
+    return plan.named;
+  }
+
+  /** Every put of the definition gives it a secret. The layout reads it after the commit. */
+  async #addSecret(): Promise<void> {
+    const layout = this.#layout;
+    await this.#transact(async (tx) => putDefinition(tx, layout, await readDefinition(tx, layout)));
+    await this.#transact((tx) => readDefinition(tx, layout));
   }
 
   /** A collection that is being dropped counts as missing. */

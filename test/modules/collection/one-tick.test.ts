@@ -99,13 +99,17 @@ test('a save is refused in a transaction, reaches listeners, and precedes a clos
   assert.is(await saved, 'done');
 });
 
-test('a cursor that 0.3.0 has returned continues its range', async () => {
+test('a cursor that 0.3.0 has returned continues its range, but no filter', async () => {
   await using db = await open(temporaryFolder());
+  await db.put('!$!c', JSON.stringify({ format: 1, key: ['id'], indexes: [] }));
   const things = await db.collection('c', { key: ['id'], indexes: { u: ['u', 'id'] } });
   await things.putMany([1, 2].map((id) => ({ id, u: 'a' })));
   const cursor = 'Y1czQgJhACG_8AAAAAAAACG_8AAAAAAAAA';
-  const { records } = await things.by('u').page({ prefix: ['a'], gte: ['a', 1], cursor });
-  assert.equal(records, [{ id: 2, u: 'a' }]);
+  const range = { prefix: ['a'], gte: ['a', 1], cursor } as const;
+  assert.equal((await things.by('u').page(range)).records, [{ id: 2, u: 'a' }]);
+  const filtered = things.by('u').page({ ...range, filter: () => true });
+  assert.is(await codeOf(filtered), 'THEMIS_CURSOR_INVALID');
+  assert.ok(JSON.parse(String(await db.get('!$!c'))).secret);
 });
 
 test.run();

@@ -155,7 +155,7 @@ test('an update stores the time that its schema sets, whenever the clock advance
   }
 });
 
-test('an opening warns of records that do not fit, with the field and the fix', async () => {
+test('an opening refuses records that lack a value, with the field and the fix', async () => {
   await using db = await openMemory();
   const records = Array.from({ length: 100 }, (_, id) => ({
     id,
@@ -166,7 +166,8 @@ test('an opening warns of records that do not fit, with the field and the fix', 
   await (await db.collection('sampled', { key: ['id'] })).putMany(records);
   const base = z.object({ id: z.number() });
   let checks = 0;
-  const rows: [options: object, warning: string | null][] = [
+  const lacks = (what: string) => `THEMIS_RECORD_INVALID.* lacks ${what}`;
+  const rows: [options: object, wanted: string | null][] = [
     [{ schema: base.refine(() => ++checks) }, null],
     [
       {
@@ -177,25 +178,27 @@ test('an opening warns of records that do not fit, with the field and the fix', 
       },
       null,
     ],
-    [{ schema: base.extend({ role: z.string().default('member') }) }, 'lacks role'],
+    [{ schema: base.extend({ role: z.string().default('member') }) }, lacks('role')],
     [
       { schema: base.extend({ home: z.object({ zip: z.string().default('') }) }) },
-      'lacks home.zip',
+      lacks('home.zip'),
     ],
-    [{ schema: base.extend({ at: z.coerce.date() }) }, 'lacks at'],
-    [{ schema: base.extend({ age: z.number() }) }, 'fails its schema at age'],
-    [{ computed: { search: () => '' } }, 'lacks the computed field search'],
+    [{ schema: base.extend({ at: z.coerce.date() }) }, lacks('at')],
+    [{ schema: base.extend({ role: z.string() }) }, 'THEMIS_RECORD_INVALID.* at role'],
+    [{ schema: base.extend({ age: z.number() }) }, 'warning.* fails its schema at age'],
+    [{ computed: { search: () => '' } }, lacks('the computed field search')],
   ];
   const { emitWarning } = process;
-  for (const [options, warning] of rows) {
-    const warnings: unknown[] = [];
-    process.emitWarning = (message) => void warnings.push(message);
+  for (const [options, wanted] of rows) {
+    const said: string[] = [];
+    process.emitWarning = (message) => void said.push(`warning: ${message}`);
     await db
       .collection('sampled', { key: ['id'], ...options })
+      .catch(({ code, message }) => said.push(`${code}: ${message}`))
       .finally(() => Object.assign(process, { emitWarning }));
     assert.match(
-      warnings.join(),
-      warning === null ? /^$/ : new RegExp(`${warning}.*migrations: \\{ 1: `),
+      said.join(),
+      new RegExp(wanted === null ? '^$' : `^${wanted}.*migrations: \\{ 1: `),
     );
   }
   assert.is(checks, 32);

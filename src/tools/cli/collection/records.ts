@@ -1,7 +1,7 @@
 /** themis collection get, put, delete, scan and export. `import.ts` draws the lines of an export. */
+import { partType } from '../../../api/level/index.js';
 import {
   keyText,
-  partType,
   type UntypedCollection,
   type UntypedRecord,
 } from '../../../modules/collection/index.js';

@@ -2,11 +2,8 @@
  * The types of the fields in a collection's key and indexes. Types sort apart, so the string '7'
  * beside the number 7 would be a second record, or an entry that no query finds.
  */
-import {
-  fieldValues,
-  partType,
-  type UntypedCollection,
-} from '../../../modules/collection/index.js';
+import { partType } from '../../../api/level/index.js';
+import { fieldValues, type UntypedCollection } from '../../../modules/collection/index.js';
 import { isBytes } from '../../../runtime/base/index.js';
 import type { ImportedFields } from './input/field-types.js';
 
