@@ -10,7 +10,7 @@ import {
 } from '../../runtime/config/index.js';
 import { canonicalPath, pinnedIn, withSlashes } from '../../runtime/io/index.js';
 
-/** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
+/** Drops options that resemble none. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
   return Object.freeze(wholePaths(validateOptions(absolute(location), knownOptions(options))));
 }
@@ -58,12 +58,12 @@ export function pinnedOptions(options: ValidatedOptions): ValidatedOptions {
   return { ...options, ...paths, location: pinned(location) };
 }
 
-/**
- * Leaves out the options of hooks, and classic-level's `cacheSize`, which packages pass to any Level
- * class. A misspelled option stays, for the validation to refuse.
- */
+/** Tuning options of classic-level and memory-level, which packages pass to any Level class. */
+const ofOtherLevels = ['cacheSize', 'storeEncoding'];
+
+/** Drops the options of hooks. A misspelled option stays, so that the validation refuses it. */
 function knownOptions(options: ThemisOptions): ThemisOptions {
   if (typeof options !== 'object' || options === null) return options;
-  const isKnown = (name: string) => name !== 'cacheSize' && optionMeantBy(name) !== null;
+  const isKnown = (name: string) => !ofOtherLevels.includes(name) && optionMeantBy(name) !== null;
   return Object.fromEntries(Object.entries(options).filter(([name]) => isKnown(name)));
 }

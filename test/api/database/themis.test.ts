@@ -34,11 +34,17 @@ test('the store gets checked options, and those of the open call', async () => {
   await db.close();
 });
 
-test('options of hooks pass, wrong values of known ones do not', () => {
-  const hooks: Record<string, unknown> = { somethingOfAPlugin: 1 };
+test('options of hooks pass, wrong values and misspelled names do not', () => {
+  const hooks: Record<string, unknown> = {
+    somethingOfAPlugin: 1,
+    cacheSize: 1,
+    storeEncoding: 'view',
+  };
   assert.is(new Themis('/data', hooks, neverOpens).location, '/data');
-  const wrong: Record<string, unknown> = { segmentBytes: 'large' };
-  assert.throws(() => new Themis('/data', wrong, neverOpens), hasCode('THEMIS_CONFIG_INVALID'));
+  const mistakes: object[] = [{ segmentBytes: 'large' }, { readonly: true }, { encoding: 'json' }];
+  for (const wrong of mistakes) {
+    assert.throws(() => new Themis('/data', wrong, neverOpens), hasCode('THEMIS_CONFIG_INVALID'));
+  }
 });
 
 test('a location is one whole path from the beginning', () => {
