@@ -4,7 +4,6 @@ import {
   type AbstractBatchOperation,
   type AbstractBatchOptions,
   type AbstractDeferOptions,
-  AbstractLevel,
   type AbstractOpenOptions,
   type AbstractPutOptions,
   type AbstractResource,
@@ -527,6 +526,7 @@ export function checkSublevel<T extends object>(
     throw invalid('The name of a sublevel is a string, or an array of strings; give String(id).');
   }
   const checked = callOptions.sublevel.check(options, !Reflect.get(parent.hooks.newsub, 'noop'));
+  if (isReserved in checked) return checked;
   const separator = (checked as { separator?: string }).separator || '!';
   for (const one of names as string[]) checkDistinctName(one, separator);
   return checked;
@@ -545,13 +545,15 @@ function checkDistinctName(name: string, separator: string): void {
   }
 }
 
-/** A sublevel of a collection or queue, whose name `sublevel()` refuses. */
+const isReserved = Symbol('isReserved');
+
+/** A sublevel of a collection or queue, whose name an application may not use. */
 export function reservedSublevel<K, V>(
-  db: object,
+  db: { sublevel(name: string | string[], options: object): unknown },
   name: string | string[],
   options: { readonly keyEncoding: unknown; readonly valueEncoding: unknown },
 ): SublevelOf<unknown, K, V> {
-  return Reflect.apply(AbstractLevel.prototype.sublevel, db, [name, options]);
+  return db.sublevel(name, { ...options, [isReserved]: true }) as SublevelOf<unknown, K, V>;
 }
 
 /** The default time to live of a level. */

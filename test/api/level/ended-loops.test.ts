@@ -11,7 +11,8 @@ interface Scan extends AsyncIterable<unknown> {
 const ends: readonly ((loop: AsyncIterator<unknown>) => unknown)[] = [
   (loop) => loop.return?.(),
   (loop) => loop.return?.('a reason'),
-  (loop) => loop.throw?.(new Error('destroyed')).catch(() => undefined),
+  (loop) =>
+    loop.throw?.(new Error('destroyed')).catch(({ message }) => assert.is(message, 'destroyed')),
 ];
 
 async function checkCloses(level: () => Pick<Themis, 'iterator' | 'keys' | 'values'>) {
