@@ -1,6 +1,7 @@
 // Glue of the calls that report quotas: two of btrfs, and quotactl_fd.
 #include "quotas.h"
 
+#include "../seccomp.h"
 #include "../system.h"
 
 #ifndef THEMIS_LINUX
@@ -75,7 +76,7 @@ napi_value user_quotas(napi_env env, napi_callback_info info) {
   napi_value result = nullptr;
   if (napi_create_array(env, &result) != napi_ok) return nullptr;
   // Quotas do not apply to root.
-  if (geteuid() == 0) return result;
+  if (geteuid() == 0 || are_system_calls_filtered()) return result;
   uint32_t length = 0;
   const auto add = [&](uint64_t bytes) {
     napi_value number = nullptr;

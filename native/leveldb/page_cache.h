@@ -3,6 +3,7 @@
 //   RWF_NOWAIT   Linux, on ext4, XFS, Btrfs and others. The read itself fails instead of waiting.
 //   mincore      Linux, on overlayfs and tmpfs, which refuse that flag. The read follows the
 //                question, so it waits for the disk if the system evicts a page between the two.
+//                Not under a seccomp filter.
 //   none         All others. Every read fails, and threads fill the cache (reader/handover.h).
 #pragma once
 
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <string>
 
+#include "../seccomp.h"
 #include "../system.h"
 #include "table_parity.h"
 
@@ -37,7 +39,8 @@ class PageCache {
     char byte;
     if (read_without_waiting(kBeyondAnyFile, 1, &byte) == 0 || errno == EAGAIN) {
       way_ = Way::kNoWait;
-    } else if (is_overlay_or_tmpfs() && is_mincore_truthful() && map()) {
+    } else if (is_overlay_or_tmpfs() && !are_system_calls_filtered() && is_mincore_truthful() &&
+               map()) {
       way_ = Way::kMincore;
     }
   }
