@@ -48,6 +48,7 @@ struct Internals {
   static VersionSet& versions(DBImpl& db) { return *db.versions_; }
   // Starts the background work that is due.
   static void schedule(DBImpl& db) { db.MaybeScheduleCompaction(); }
+  static void await_background_work(DBImpl& db) { db.bg_cv_.Wait(); }
   // The numbers of the tables that are being written.
   static std::set<uint64_t>& pending_outputs(DBImpl& db) { return db.pending_outputs_; }
 

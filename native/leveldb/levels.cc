@@ -121,6 +121,30 @@ bool is_manifest_long(const VersionSet& versions, const std::string& folder) {
   return bytes >= kManifestBytesMax + tables * kManifestBytesPerTable;
 }
 
+Status renew_manifest(leveldb::DB& opened) {
+  DBImpl& db = static_cast<DBImpl&>(opened);
+  Status status;
+  {
+    const leveldb::MutexLock locked(&Internals::lock(db));
+    bool& is_due = Internals::versions(db).must_renew_manifest;
+    is_due = true;
+    Internals::schedule(db);
+    while (is_due && Internals::background_error(db).ok()) Internals::await_background_work(db);
+    status = Internals::background_error(db);
+  }
+  end_deletions();
+  return status;
+}
+
+Status rewrite_tables(leveldb::DB& opened, const leveldb::Slice& key) {
+  DBImpl& db = static_cast<DBImpl&>(opened);
+  for (int level = 1; level < kNumLevels; level += 1) {
+    db.TEST_CompactRange(level, &key, &key, /*in_place=*/true);
+  }
+  const leveldb::MutexLock locked(&Internals::lock(db));
+  return Internals::background_error(db);
+}
+
 Status flush(leveldb::DB& db) { return static_cast<DBImpl&>(db).TEST_CompactMemTable(); }
 
 void compact_range(leveldb::DB& opened, const leveldb::Slice& from, const leveldb::Slice& to) {

@@ -40,6 +40,13 @@ double level_bytes_max(const std::vector<leveldb::FileMetaData*>* files,
 // Whether the MANIFEST is much longer than a new one would be. Under LevelDB's lock.
 bool is_manifest_long(const leveldb::VersionSet& versions, const std::string& folder);
 
+// Replaces the MANIFEST by one that has no keys but the bounds of the current tables. The old one
+// has the bounds of every table since it was begun, and the keys at which compactions go on.
+leveldb::Status renew_manifest(leveldb::DB& db);
+
+// Rewrites in place each table below level 0 whose bounds enclose the key.
+leveldb::Status rewrite_tables(leveldb::DB& db, const leveldb::Slice& key);
+
 // Writes the memtable to a table.
 leveldb::Status flush(leveldb::DB& db);
 
