@@ -1,7 +1,7 @@
-/** The process warning of a store that opens without the addon, or without its LevelDB. */
+/** Before a store opens: refuses a broken addon, and warns if there is none, or it lacks LevelDB. */
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { warnOnce } from '../base/index.js';
-import { findAddon } from './find-addon.js';
+import { findStoreAddon } from './find-addon.js';
 import { needsNoAddon } from './load.js';
 import { howToBuild } from './selection.js';
 
@@ -14,12 +14,12 @@ setEnvironmentData(code, checked);
 
 /**
  * Warns once in a process. `force` is the option `kernel`: a user who forces a tier of TypeScript
- * has chosen to run without the addon.
+ * has chosen to run without the addon. Throws as `findStoreAddon`.
  */
 export function warnWithoutAddon(force: string | undefined): void {
   if (force !== undefined && needsNoAddon(force)) return;
+  const { addon, obstacles } = findStoreAddon();
   if (Atomics.exchange(checked, 0, 1) === 1) return;
-  const { addon, obstacles } = findAddon(undefined);
   if (addon?.level !== undefined) return;
   // Without any addon, a forced tier of it fails the open, and that error has the advice.
   if (addon === null && force !== undefined) return;

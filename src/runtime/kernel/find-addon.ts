@@ -5,7 +5,7 @@
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { codeOf, messageOf } from '../base/index.js';
+import { codeOf, messageOf, ThemisError } from '../base/index.js';
 import { packageFolder } from '../io/index.js';
 import { type Addon, isAddon } from './addon.js';
 import { unavailable } from './selection.js';
@@ -43,19 +43,40 @@ export interface FoundAddon {
   readonly addon: Addon | null;
   /** Candidates skipped because of a fault, or all candidates if none was found. */
   readonly obstacles: readonly string[];
+  /** The reasons of the files that exist and do not load. */
+  readonly faults: readonly string[];
 }
 
 /** The best addon there is. Throws THEMIS_KERNEL_UNAVAILABLE when the one at a given path fails. */
 export function findAddon(addonPath: string | undefined): FoundAddon {
   const obstacles: string[] = [];
-  let faulty = false;
+  const faults: string[] = [];
   for (const path of addonPath === undefined ? standardPaths() : [addonPath]) {
     const result = attempt(path);
-    if (result.kind === 'loaded')
-      return { addon: result.addon, obstacles: faulty ? obstacles : [] };
+    if (result.kind === 'loaded') {
+      return { addon: result.addon, obstacles: faults.length > 0 ? obstacles : [], faults };
+    }
     obstacles.push(result.why);
-    if (result.kind === 'broken') faulty = true;
+    if (result.kind === 'broken') faults.push(result.why);
   }
   if (addonPath !== undefined) throw unavailable(`${obstacles.join('; ')}.`);
-  return { addon: null, obstacles };
+  return { addon: null, obstacles, faults };
+}
+
+/** Whether the package has an addon for this platform, and none that loads. */
+export function isAddonBroken({ addon, faults } = findAddon(undefined)): boolean {
+  return addon === null && faults.length > 0;
+}
+
+/**
+ * The addon for a store with files, which detects less damage without it. Throws
+ * THEMIS_KERNEL_UNAVAILABLE if the package has an addon for this platform that does not load.
+ */
+export function findStoreAddon(): FoundAddon {
+  const found = findAddon(undefined);
+  if (!isAddonBroken(found)) return found;
+  const message =
+    `The installation of Themis is broken: ${found.faults.join('; ')}. Install it again on this ` +
+    "machine. To run without the addon, which is slower and detects less disk damage, set kernel: 'portable'.";
+  throw new ThemisError('THEMIS_KERNEL_UNAVAILABLE', message);
 }

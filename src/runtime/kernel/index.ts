@@ -20,6 +20,7 @@ export type { LevelCalls } from './addon.js';
 export { warnWithoutAddon } from './addon-warning.js';
 export { Coder } from './coder.js';
 export type { CodingKernel } from './coding-kernel.js';
+export { isAddonBroken } from './find-addon.js';
 export {
   type FragmentReads,
   fragmentRowNumbers,

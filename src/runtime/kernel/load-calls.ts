@@ -2,7 +2,7 @@
 
 import { type FileLockCall, type FileSystem, nodeFileSystem } from '../io/index.js';
 import type { Addon, LevelCalls } from './addon.js';
-import { findAddon } from './find-addon.js';
+import { findAddon, findStoreAddon } from './find-addon.js';
 import { needsNoAddon } from './load.js';
 
 /** Null without an addon, or if `force` names a kernel that must not load it. */
@@ -10,8 +10,10 @@ function addonFor(force: string | undefined): Addon | null {
   return force !== undefined && needsNoAddon(force) ? null : findAddon(undefined).addon;
 }
 
+/** Null without them. Throws THEMIS_KERNEL_UNAVAILABLE for an addon that does not load. */
 export function loadLevelCalls(force: string | undefined): LevelCalls | null {
-  return addonFor(force)?.level ?? null;
+  if (force !== undefined && needsNoAddon(force)) return null;
+  return findStoreAddon().addon?.level ?? null;
 }
 
 let hasLevelCalls: boolean | undefined;

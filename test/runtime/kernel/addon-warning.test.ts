@@ -1,7 +1,10 @@
-/** An installation without the addon warns once in a process, in every form that stores data. */
+/**
+ * An installation without the addon warns once in a process, in every form that stores data.
+ * One whose addon does not load is refused.
+ */
 // real-time: it runs installed packages in real processes
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -9,13 +12,17 @@ import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { addonFile, root } from './addon-file.js';
 
-/** A package with the bundle and without `build` and `prebuilds`. */
-function installation(): string {
+/** A package with the bundle, and with no addon but the given one. */
+function installation(addon?: Buffer): string {
   const folder = temporaryFolder();
   for (const name of ['dist/bundle', 'package.json']) {
     cpSync(join(root, name), join(folder, name), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  if (addon === undefined) return folder;
+  const prebuilds = join(folder, 'prebuilds', `${process.platform}-${process.arch}`);
+  mkdirSync(prebuilds, { recursive: true });
+  writeFileSync(join(prebuilds, 'themis.node'), addon);
   return folder;
 }
 
@@ -71,11 +78,34 @@ for (const [name, program] of Object.entries(silent)) {
 }
 
 testAddon('no warning: the addon is there', () => {
-  const installed = installation();
-  const prebuilds = join(installed, 'prebuilds', `${process.platform}-${process.arch}`);
-  mkdirSync(prebuilds, { recursive: true });
-  cpSync(addonFile ?? '', join(prebuilds, 'themis.node'));
+  const installed = installation(readFileSync(addonFile ?? ''));
   assert.equal(warningsOf("await use(await open('a'));", installed), []);
+});
+
+const broken = installation(Buffer.from('no library'));
+
+test('an addon that does not load is refused at each open, before a file is created', () => {
+  const program = `const { deepEqual, rejects } = require('node:assert');
+    const refusal = {
+      code: 'THEMIS_KERNEL_UNAVAILABLE',
+      message: /themis\\.node does not load.*kernel: 'portable'/s,
+    };
+    for (const options of [{}, {}, { shared: true }, { replicas: 3 }, { readOnly: true }]) {
+      await rejects(open('a', options), refusal);
+    }
+    await rejects(node({}), refusal);
+    deepEqual(require('node:fs').readdirSync('.'), ['program.cjs']);`;
+  assert.equal(warningsOf(program, broken), []);
+});
+
+test('an addon that does not load stops no program that needs none', () => {
+  assert.equal(warningsOf(Object.values(silent).join('\n'), broken), []);
+});
+
+test('the doctor reports an addon that does not load as a failure', () => {
+  const words = [join(broken, 'dist/bundle/admin/cli/main.js'), 'doctor'];
+  const options = { cwd: temporaryFolder(), encoding: 'utf8' } as const;
+  assert.match(spawnSync(process.execPath, words, options).stdout, /FAIL +kernel.*no store opens/s);
 });
 
 test.run();

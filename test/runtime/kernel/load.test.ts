@@ -147,7 +147,7 @@ test('an installation without an addon is portable and says where it looked', as
   assert.match(reason, join('prebuilds', `${process.platform}-${process.arch}`, 'themis.node'));
 });
 
-test('an installation with a corrupt addon falls back to portable and says why', async () => {
+test('with a corrupt addon, checksums fall back to portable, and the reason says why', async () => {
   const folder = temporaryFolder();
   put(folder, 'build/Release', 'not a library');
   const load = await install(folder);

@@ -4,6 +4,7 @@ import { GiB } from '../../../runtime/base/index.js';
 import { memoryBytes } from '../../../runtime/config/index.js';
 import {
   howToBuild,
+  isAddonBroken,
   lacksLevelDb,
   loadCodingKernel,
   loadKernel,
@@ -34,6 +35,13 @@ export function examineMachine(context: CommandContext): Finding[] {
 /** Which kernel is active, and why not a better one. */
 function kernelFinding(force: string | null): Finding {
   const { kernel, reason } = loadKernel({ force: force ?? undefined });
+  if (force === null && isAddonBroken()) {
+    return fail(
+      'kernel',
+      reason,
+      'no store opens; install Themis again, or give --kernel portable',
+    );
+  }
   if (lacksLevelDb(kernel.name)) {
     return warn(
       'kernel',
