@@ -56,6 +56,8 @@ const clears: readonly Row[] = [
   ['clear', [{ lt: new Date() }], /toISOString/],
   ['clear', [{ prefix: undefined }], /prefix is undefined/],
   ['clear', [{ prefix: '' }], /prefix is empty/],
+  ['clear', [{ gte: '', lt: '\xff' }], /gte is empty/],
+  ['clear', [{ gt: Buffer.alloc(0) }], /gt is empty/],
   ['clear', [{ keys: ['a'] }], /keys is/],
   ['clear', [{ tenant: 7 }], /no option tenant/],
   ['clear', [{ prefix: 'a', tenant: 7 }], /no option tenant/],
@@ -182,6 +184,7 @@ const destroyed: readonly (readonly [encoding: string, values: readonly unknown[
   ['hex', ['xyz', 'abc', {}]],
   ['base64', ['no base64!', 'hello']],
   ['json', [new Map([[1, 2]]), { tags: [new Set([1])] }, Promise.resolve(1), Number.NaN, () => 1]],
+  ['json', [{ cents: Number.NaN }, [[-Infinity]], { at: new Date(Number.NaN) }]],
   ['tuple', ['a', [undefined], [Number.NaN], [{}], ['\ud800']]],
 ];
 

@@ -139,6 +139,8 @@ export function clearedRange<T extends GivenRange>(
   if (missing !== undefined) {
     throw invalid(`${missing} is ${options[missing]}; give a key, or leave the option out.`);
   }
+  const empty = (['gte', 'gt'] as const).find((name) => isEmpty(Object(options[name])));
+  if (empty !== undefined) throw invalid(`${empty} is empty; give a key, or leave the option out.`);
   if ('sublevel' in options && (options.sublevel ?? null) === null) {
     throw invalid(`sublevel is ${options.sublevel}; give a sublevel, or leave the option out.`);
   }
