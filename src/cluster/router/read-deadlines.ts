@@ -2,7 +2,7 @@
  * Deadlines for the latches of a router's reads. Later writes wait for a read until it has its
  * version (store/writes/ordered-writes.ts), but a lost shard must not stop the writes to other
  * shards. So a read's latch expires after `limits.readOrderMs`; in a read of several shards, also
- * when one has been silent for longer than an election. The read fails if a write then overtakes it.
+ * when one has been silent for longer than an election. A read that a write overtakes fails.
  */
 
 import type { KeyRange } from '../../runtime/base/index.js';
