@@ -52,6 +52,7 @@ export type SmallOptions = Partial<
     | 'devices'
     | 'redundancy'
     | 'inlineBytesMax'
+    | 'snapshotLogBytes'
     | 'snapshotSecondsMax'
   >
 >;

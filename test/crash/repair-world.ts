@@ -122,7 +122,7 @@ export async function openWorld(
     redundancyOf: () => durableCode(options.code),
     knownBlobMax: async () => Math.max(0, ...named.keys()),
   });
-  await blobs.collectGarbage((blob) => named.has(blob));
+  blobs.remove(await blobs.findGarbage((blob) => named.has(blob)));
   const repair = new DeviceRepair({
     ...ports,
     catalog: {

@@ -128,10 +128,8 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     return result;
   },
   'Longest value in the log, by default': async ({ db, keys: [a] }) => {
-    const watch = db.watch({ gte: a, lte: a });
     const isInLog = async (bytes: number): Promise<boolean> => {
       await db.put(a, 'x'.repeat(bytes));
-      assert.is((await take(watch, 1))[0]?.changes[0]?.value !== undefined, bytes <= MiB);
       return (await db.stat(a))?.large === null;
     };
     for (const [text, bytes] of Object.entries({ '64 KiB': 64 * KiB, '1 MiB': MiB })) {

@@ -11,7 +11,6 @@ import { ownWritesPassed } from './internals.js';
 import {
   all,
   asAnother,
-  chunks,
   fill,
   gate,
   hourMs,
@@ -25,7 +24,6 @@ import {
   refused,
   type Topic,
   type Trial,
-  take,
   times,
   until,
 } from './trial.js';
@@ -222,32 +220,6 @@ export const patterns: Topic = {
         times(8, () => db),
         prefix,
       );
-    },
-  ),
-
-  'a watch gives a document of 100 kB, and never that of another commit': async ({
-    db,
-    keys: [a, b],
-    range,
-    own,
-  }) => {
-    const [watch, document] = [own(db.watch(range)), 'x'.repeat(100 * KiB)];
-    await db.put(a, document);
-    assert.ok((await take(watch, 1))[0]?.changes[0]?.value === document);
-    await db.put(b, `first${document}`);
-    await db.put(b, `second${document}`);
-    const [first, second] = (await take(watch, 2)).map(({ changes }) =>
-      changes[0]?.value?.slice(0, 5),
-    );
-    assert.equal([first ?? 'first', second], ['first', 'secon']);
-  },
-
-  'a streamed value that fits no encoding does not end a watch': marked(
-    { forms: ['plain', 'memory'] },
-    async ({ db, keys: [a], range, own }) => {
-      const watch = own(db.watch({ ...range, valueEncoding: 'json' }));
-      await db.putStream(a, chunks(Buffer.alloc(100 * KiB, 0xff)));
-      assert.equal((await take(watch, 1))[0]?.changes, [{ type: 'put', key: a, value: undefined }]);
     },
   ),
 };

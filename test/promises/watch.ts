@@ -1,4 +1,5 @@
 /** docs/learn/WATCH.md. */
+import { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -21,6 +22,7 @@ import {
   type Topic,
   take,
   times,
+  until,
   wrong,
 } from './trial.js';
 
@@ -319,10 +321,95 @@ export const watch: Topic = {
     }
   },
 
-  'a large value comes as undefined': async ({ db, keys: [a], range }) => {
-    const feed = db.watch(range);
+  'a large value comes with its put': async ({ db, keys: [a, b], range, own }) => {
+    const feed = own(db.watch(range));
+    const values = [large, 'x'.repeat(100 * KiB), large.toUpperCase()];
     await db.put(a, large);
-    assert.equal(changesOf(await take(feed, 1)), [{ type: 'put', key: a, value: undefined }]);
+    await db.put(`${a}2`, values[1] as string);
+    await db.putStream(b, Readable.from([large.toUpperCase()]));
+    const changes = changesOf(await take(feed, values.length));
+    assert.ok(values.every((value) => changes.some((one) => one.value === value)));
+  },
+
+  'a large value comes with its put after it was replaced or deleted': async (trial) => {
+    const {
+      db,
+      keys: [a],
+      range,
+      own,
+    } = trial;
+    const feed = own(db.watch(range));
+    const values = ['1', '2', '3'].map((revision) => revision + large);
+    for (const value of values) await db.put(a, value);
+    await db.del(a);
+    const changes = changesOf(await take(feed, 3));
+    assert.ok(values.every((value, at) => changes[at]?.value === value));
+  },
+
+  'replaced values outlast a restart, and an erasure ends them': marked(
+    { forms: ['plain', 'replicas'] },
+    async ({ site, own }) => {
+      const access = { ...site.access, ...{ folder: temporaryFolder() } };
+      let db = own(await openBy(access));
+      const since = await own(db.watch()).started();
+      await db.put('k', large);
+      await db.put('k', 'short');
+      await db.close();
+      db = own(await openBy(access));
+      // A survey starts after the search for unreferenced values.
+      await db.repair();
+      assert.ok(changesOf(await take(own(db.watch({ since })), 1))[0]?.value === large);
+      await db.compactRange({ history: 'drop' });
+      await refused('THEMIS_REVISION_COMPACTED', db.watch({ since }).next());
+    },
+  ),
+
+  'replaced values beyond the budget end a watch of values, and no watch of keys': marked(
+    { forms: ['plain', 'replicas'] },
+    async ({ site, own }) => {
+      const access = { ...site.access, ...{ folder: temporaryFolder() } };
+      const db = own(await openBy(access, { snapshotLogBytes: 6 * MiB, compression: false }));
+      const positions: string[] = [];
+      for (let revision = 0; revision < 8; revision++) {
+        positions.push(await own(db.watch()).started());
+        await db.put('k', `${revision}${large}`);
+      }
+      const [since = '', recent = ''] = [positions[0], positions[6]];
+      const oldest = () => outcome(own(db.watch({ since })).next());
+      await until('the oldest value is gone', async () => (await oldest()) !== 'ok');
+      assert.is(await oldest(), 'THEMIS_REVISION_COMPACTED');
+      const [kept] = changesOf(await take(own(db.watch({ since: recent })), 1));
+      assert.ok(kept?.value === `6${large}`);
+      assert.is(keysOf(await take(own(db.watch({ since, values: false })), 8)).length, 8);
+    },
+  ),
+
+  'with values: false it delivers keys, and decodes no value': async (trial) => {
+    const {
+      db,
+      keys: [a],
+      range,
+      own,
+    } = trial;
+    const feed = own(db.watch({ ...range, values: false, valueEncoding: 'json' }));
+    for (const value of ['{', large]) await db.put(a, value);
+    await db.del(a);
+    const key = { type: 'put', key: a, value: undefined };
+    assert.equal(changesOf(await take(feed, 3)), [key, key, del(a)]);
+  },
+
+  'a large value that cannot be decoded ends it, before its commit': async (trial) => {
+    const {
+      db,
+      keys: [a],
+      range,
+      own,
+    } = trial;
+    const feed = own(db.watch({ ...range, valueEncoding: 'json' }));
+    await db.putStream(a, Readable.from([large]));
+    await refused('LEVEL_DECODE_ERROR', feed.next());
+    const resumed = own(db.watch({ ...range, since: wrong<string>(feed.position) }));
+    assert.ok(changesOf(await take(resumed, 1))[0]?.value === large);
   },
 
   'break, close and the close of the database end it': async ({ db, site, keys: [a], range }) => {

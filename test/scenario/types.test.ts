@@ -99,7 +99,11 @@ const stores = `
     await root.sublevel('a').sublevel<string, number>('b').put('ada', 'one');
     const place: number | undefined = await users.transaction((tx) => tx.in(places).get('ada'));
     for await (const { changes } of users.watch({ sublevel: places })) {
-      for (const change of changes) if (change.type === 'put') console.log(change.value?.toFixed());
+      for (const change of changes) if (change.type === 'put') console.log(change.value.toFixed());
+    }
+    for await (const { changes } of places.watch({ values: false })) {
+      // @ts-expect-error A watch of keys has no values.
+      for (const change of changes) if (change.type === 'put') console.log(change.value.toFixed());
     }
     const pairs = users.sublevel<[string, number], string>('pairs', { keyEncoding: 'tuple' });
     await pairs.count({ prefix: ['ada'] });

@@ -15,7 +15,12 @@ export type {
 export { type LeaseList, type LeaseOptions, listLeases } from './leases.js';
 export { open, opened } from './open.js';
 export { type MemoryOptions, openMemory } from './open-memory.js';
-export type { SublevelWatchOptions, WatchOptions } from './open-watch.js';
+export {
+  putDecoder,
+  type SublevelWatchOptions,
+  type WatchOptions,
+  type WithoutValues,
+} from './open-watch.js';
 export { callInOrder, type KeyedWrite, ofOrderedCall } from './ordered-call.js';
 export { type CallbackPlan, callbackPlan } from './planned-callback.js';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.js';

@@ -1,6 +1,7 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { isThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
   type CommitStream,
@@ -19,8 +20,10 @@ import {
   storedRange,
   ThemisSnapshot,
 } from '../level/index.js';
-import { Watch } from './watch.js';
-import type { ValueReader } from './watched-values.js';
+import { type PutDecoder, Watch } from './watch.js';
+
+/** An internal option of `watch`: a PutDecoder, which replaces the encoding of values. */
+export const putDecoder = Symbol('putDecoder');
 
 type WatchedLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
 
@@ -38,19 +41,25 @@ interface WatchRange<K> extends KeyBounds<K>, SignalOptions {
    * whose name is in braces has that; other ranges are refused with THEMIS_ACROSS_SHARDS.
    */
   readonly ordered?: boolean;
+  /** False delivers only keys, and reads no large value. Default: true. */
+  readonly values?: boolean;
 }
 
+/** The options of a watch that delivers only keys. */
+export type WithoutValues<Options> = Omit<Options, 'values'> & { readonly values: false };
+
 export interface WatchOptions<K = string> extends WatchRange<K> {
+  readonly values?: true;
   readonly sublevel?: undefined;
 }
 
 export interface SublevelWatchOptions<K, V> extends WatchRange<K> {
+  readonly values?: true;
   /** Watches this sublevel, in its encodings and without its prefix. */
   readonly sublevel: Sublevel<K, V>;
 }
 
 export interface WatchedDatabase {
-  readonly values: ValueReader;
   /** Null while it is not open. */
   readonly opened: PublicStore | null;
   /** Waits while the database opens; null when it is closed. */
@@ -60,8 +69,8 @@ export interface WatchedDatabase {
 /** Throws THEMIS_CONFIG_INVALID, THEMIS_ABORTED and THEMIS_ACROSS_SHARDS. */
 export function openWatch<K, V>(
   level: WatchedLevel<K, V>,
-  { opened, open, values: reader }: WatchedDatabase,
-  options: WatchRange<K>,
+  { opened, open }: WatchedDatabase,
+  options: WatchRange<K> & { readonly [putDecoder]?: PutDecoder<V> },
 ): Watch<K, V> {
   checkSignal(options.signal);
   const prefix = bytesOf(level.prefixKey(Buffer.alloc(0), 'buffer'));
@@ -69,7 +78,13 @@ export function openWatch<K, V>(
   const range = storedRange(level as AnyLevel, bounds);
   const keys = level.keyEncoding(options.keyEncoding as 'utf8');
   const values = level.valueEncoding(options.valueEncoding as 'utf8');
-  const since = { ...sinceOf(options.since, opened), isOrdered: Boolean(options.ordered) };
+  const decodePut = options[putDecoder] ?? ((stored) => ({ value: values.decode(stored) as V }));
+  const hasValues = options.values !== false;
+  const since: WatchSince = {
+    ...sinceOf(options.since, opened),
+    isOrdered: Boolean(options.ordered),
+    largeBytesMax: hasValues ? limits.watchCommitBytesMax : undefined,
+  };
   const streamOf = (store: PublicStore) => {
     const stream = store.watches.open(range, since);
     return boundCheck === undefined ? stream : streamAfter(boundCheck(store), stream);
@@ -77,9 +92,8 @@ export function openWatch<K, V>(
   const deferred = () => open().then((store) => store && streamOf(store));
   return new Watch<K, V>({
     stream: opened === null ? deferred() : streamOf(opened),
-    values: reader,
     decodeKey: (key) => keys.decode(key.subarray(prefix.length)) as K,
-    decodeValue: (value) => values.decode(value) as V,
+    decodePut: hasValues ? decodePut : null,
     signal: options.signal,
     level,
   });

@@ -53,7 +53,7 @@ import type {
   UpdateOptions,
   ValueEntry,
 } from './entry-methods.js';
-import type { WatchOptions } from './open-watch.js';
+import type { WatchOptions, WithoutValues } from './open-watch.js';
 import {
   type CompactOptions,
   type CountOptions,
@@ -74,6 +74,7 @@ export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V
     callback: (tx: Transaction<K, V>) => Promise<T> | T,
     options?: TransactionOptions,
   ): Promise<T>;
+  watch(options: WithoutValues<WatchOptions<K>>): Watch<K, undefined>;
   watch(options?: WatchOptions<K>): Watch<K, V>;
   putVersioned(key: K, value: V, options?: AbstractPutOptions<K, V>): Promise<number>;
   batchVersioned<OpK = K, OpV = V>(
@@ -279,8 +280,10 @@ export class ThemisSublevel<Parent, K, V>
     return this.#root.transaction(typeof callback === 'function' ? here : callback, options);
   }
 
-  watch(options?: WatchOptions<K>): Watch<K, V> {
-    return this.#root.watch(this.#here(options)) as Watch<K, V>;
+  watch(options: WithoutValues<WatchOptions<K>>): Watch<K, undefined>;
+  watch(options?: WatchOptions<K>): Watch<K, V>;
+  watch(options?: Omit<WatchOptions<K>, 'values'>): Watch<K, unknown> {
+    return this.#root.watch(this.#here(options)) as Watch<K, unknown>;
   }
 
   async getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {

@@ -5,15 +5,27 @@
  * Invariants of `Watch`: calls of `next` settle in call order; `position` never passes a commit
  * that `next` has not returned; the database holds the watch only while a `next` is pending.
  */
-import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import type { CommitStream, RawChange } from '../../store/watch/index.js';
 import { type AnyLevel, abortable, onAbort } from '../level/index.js';
-import { lacksValue, type ValueReader, withLargeValues } from './watched-values.js';
 
 export type Change<K = string, V = string> =
-  /** `value` is undefined above 1 MiB, and for a large value that was replaced since. */
-  | { readonly type: 'put'; readonly key: K; readonly value: V | undefined }
-  | { readonly type: 'del'; readonly key: K; readonly value?: undefined };
+  | {
+      readonly type: 'put';
+      readonly key: K;
+      readonly value: V;
+      /** In a collection: the number of the migration that rewrote the record. Absent otherwise. */
+      readonly migration?: number;
+    }
+  | {
+      readonly type: 'del';
+      readonly key: K;
+      readonly value?: undefined;
+      readonly migration?: undefined;
+    };
+
+/** Decodes a copy of a put's stored value. */
+export type PutDecoder<V> = (stored: Buffer) => { readonly value: V; readonly migration?: number };
 
 /** Watched changes of one write, batch or transaction. */
 export interface Commit<K = string, V = string> {
@@ -27,9 +39,9 @@ export interface Commit<K = string, V = string> {
 export interface WatchSource<K, V> {
   /** A promise while the database opens; null when it is closed. */
   readonly stream: CommitStream | Promise<CommitStream | null>;
-  readonly values: ValueReader;
   readonly decodeKey: (key: Buffer) => K;
-  readonly decodeValue: (value: Buffer) => V;
+  /** Null with `values: false`. */
+  readonly decodePut: PutDecoder<V> | null;
   /** Ends the watch, and makes `next` reject. */
   readonly signal?: AbortSignal | undefined;
   /** Closes the watch with itself, while the watch is attached. */
@@ -131,12 +143,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       const commit = await stream.next();
       if (commit === null) return undefined;
       this.#undelivered.push(before);
-      const { version, position } = commit;
-      const changes = commit.changes.some(lacksValue)
-        ? await withLargeValues(this.#source.values, commit, this.#source.decodeValue)
-        : commit.changes;
-      // A close may have interrupted the reads of the values; `position` stays before the commit.
-      if (this.#isClosed && changes !== commit.changes) return undefined;
+      const { version, position, changes } = commit;
       return { version, position, changes: changes.map((one) => this.#decoded(one, position)) };
     } catch (error) {
       this.#end();
@@ -147,11 +154,12 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   /** Copies the bytes, which other watches share. */
   #decoded(change: RawChange, position: string): Change<K, V> {
     try {
-      const { decodeKey, decodeValue } = this.#source;
+      const { decodeKey, decodePut } = this.#source;
       const key = decodeKey(Buffer.from(change.key));
       if (change.type === 'del') return { type: 'del', key };
-      const { value } = change;
-      return { type: 'put', key, value: value && decodeValue(Buffer.from(value)) };
+      if (decodePut === null) return { type: 'put', key, value: undefined as V };
+      const stored = Buffer.from(must(change.value, 'the stream has read the value'));
+      return { type: 'put', key, ...decodePut(stored) };
     } catch (cause) {
       // Neither other encodings nor a skip would help a program that lacks a migration.
       if (isThemisError(cause, 'THEMIS_COLLECTION_CHANGED')) throw cause;

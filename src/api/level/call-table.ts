@@ -177,7 +177,7 @@ const rows = {
   space,
   compact: { ...space, takes: { ...space.takes, history } },
   watch: {
-    takes: { since: null, ordered: flag, ...ofKeys, ...bounds },
+    takes: { since: null, ordered: flag, values: flag, ...ofKeys, ...bounds },
     example: "{ prefix: 'user:' }",
     refuses: { snapshot: 'give it as since', limit: 'leave the loop with break' },
   },

@@ -40,12 +40,11 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     },
     increment: incrementHandler(store, clock),
     batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
-    watch: ({ range, since }, { signal }) => {
-      const position = since === '' ? undefined : since;
-      const [{ watches }, keys] = [store(), rangeOf(range)];
+    watch: (request, { signal }) => {
+      const [{ watches }, keys] = [store(), rangeOf(request.range)];
       const logs = must(watches.logs, 'a node reads the logs itself');
       const follow = (lost: () => void) => leaders.follow(logs, keys, lost);
-      return watchAnswers(watches.open(keys, { position }), timers, signal, follow);
+      return watchAnswers((since) => watches.open(keys, since), request, timers, signal, follow);
     },
     scan: async function* ({ range, limit, reverse }, { peer }) {
       const holding = peer.share.take('snapshots');

@@ -4,14 +4,19 @@ import type { ShardingHandlers } from '../../network/rpc/index.js';
 import { bufferOf, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
-import type { CommitStream } from '../../store/watch/index.js';
+import type { CommitStream, WatchSince } from '../../store/watch/index.js';
 
 export async function* watchAnswers(
-  stream: CommitStream,
+  open: (since: WatchSince) => CommitStream,
+  { since, keysOnly }: { readonly since: string; readonly keysOnly?: boolean | undefined },
   timers: Timers,
   signal: AbortSignal,
   followLeaders: (lost: () => void) => () => void,
 ): ReturnType<ShardingHandlers['watch']> {
+  const stream = open({
+    position: since === '' ? undefined : since,
+    largeBytesMax: keysOnly ? undefined : limits.valueBytesMax,
+  });
   signal.addEventListener('abort', () => stream.close());
   const woken = new Waiters();
   // The position is read in a timer, when no commit is between `next` and this loop. Otherwise a
@@ -49,7 +54,8 @@ export async function* watchAnswers(
       position = commit.position;
       const changes = commit.changes.map((change) => ({
         key: bufferOf(change.key),
-        value: change.type === 'put' ? change.value && bufferOf(change.value) : undefined,
+        value:
+          change.type === 'put' && !keysOnly ? change.value && bufferOf(change.value) : undefined,
         isDeleted: change.type === 'del',
       }));
       yield { ...commit, changes };

@@ -309,9 +309,8 @@ export class ClusterNode {
   keepFragments(unnamed: FragmentUpkeepDeps['unnamed']): void {
     const { backend, options, metrics } = this.#options;
     const { clock, timers, background } = backend;
-    const { fragments } = this.largeValues;
     const { scrubBytesPerSecond } = options;
-    const deps = { fragments, unnamed, clock, timers, background, scrubBytesPerSecond };
+    const deps = { ...this.largeValues, unnamed, clock, timers, background, scrubBytesPerSecond };
     const upkeep = new FragmentUpkeep({ ...deps, metrics: metrics.repair, events: backend.events });
     upkeep.start();
     this.#opened.undo.add(() => upkeep.stop());

@@ -18,6 +18,7 @@ import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
+import { replacedBytesMax } from '../../storage/blob/index.js';
 import { floorOf, versionFloorKey } from '../../storage/state/index.js';
 import {
   type Identity,
@@ -104,7 +105,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const report = { ...started.report, journals: [] };
   const hosts: ReplicaHost[] = [];
   const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
-  const largeValues = await openValues(options, { identity, hasSnapshot }, undo);
+  const largeValues = await openValues(options, { identity, hasSnapshot }, log, undo);
   const shared = {
     values: largeValues.values,
     memory: new NodeMemory(backend.memory),
@@ -268,6 +269,7 @@ function recoveredGroups(
 async function openValues(
   { backend, options, membership, directory, others, topology, disks }: ClusterNodeOptions,
   { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
+  log: { readonly spaceLeft: number },
   undo: Undo,
 ): Promise<LargeValues> {
   const { node } = membership.self;
@@ -283,9 +285,15 @@ async function openValues(
   const replicas = () => replicasWantedIn(topology?.() ?? {});
   const compresses = () => options.compression && disks?.readsCompressed !== false;
   const cluster = { clusterId, node, nodes, zones, replicas, compresses };
-  const values = new ClusterValues({ backend, options, ...cluster });
+  const bytesMax = (): number => {
+    // A node can leave only without fragments, and repair moves no replaced value.
+    if (topology?.().nodes.some(({ state }) => state === 'DRAINING')) return 0;
+    const devices = fragments.opened?.devices ?? [];
+    return replacedBytesMax(options.snapshotLogBytes, log.spaceLeft, devices);
+  };
+  const values = new ClusterValues({ backend, options, ...cluster, replacedBytesMax: bytesMax });
   undo.add(() => values.close());
-  return { fragments, values };
+  return { fragments, values, replacedBytesMax: bytesMax };
 }
 
 /** The state of each group; null for a group that has neither state nor snapshot here. */

@@ -211,7 +211,7 @@ export class RoutedStore implements DataStore {
       cuts: this.#cuts,
       isRemote: form !== 'embedded',
     });
-    this.watches = new Watches(this.#changes);
+    this.watches = new Watches(this.#changes, this);
     this.#reads = new RoutedReads({
       ...this.#shards,
       readDeadlines,

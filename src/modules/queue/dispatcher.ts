@@ -346,7 +346,7 @@ export class Dispatcher {
       return this.#throughOutage(() => slots.keys({ prefix, gte, limit }).all());
     };
     const follow = async (): Promise<void> => {
-      await using watch = slots.watch({ signal: this.#over.signal });
+      await using watch = slots.watch({ values: false, signal: this.#over.signal });
       await watch.started();
       const agenda = await Agenda.read(scan);
       this.#agenda = agenda;

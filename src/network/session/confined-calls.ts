@@ -32,7 +32,7 @@ import {
   type ServedValues,
   type TransactionCommit,
 } from '../../store/contract/index.js';
-import { type ChangePage, pageWithin } from '../../store/watch/index.js';
+import { type ChangePage, commitsOf, pageWithin } from '../../store/watch/index.js';
 import type {
   ArgumentCodecs,
   Handler,
@@ -297,8 +297,16 @@ export class ConfinedCalls {
   }
 
   #logHandlers(run: RunPlain) {
-    // A command in the log may have keys of several clients.
-    const inside = (page: ChangePage) => pageWithin(page, (key) => mayRead(this.#confinement, key));
+    const inside = (whole: ChangePage): ChangePage => {
+      // A command in the log may have keys of several clients.
+      const page = pageWithin(whole, (key) => mayRead(this.#confinement, key));
+      // No catalog has the key of a value that was replaced since.
+      for (const { changes } of page.hasLarge ? commitsOf(page) : []) {
+        for (const one of changes)
+          if (one.kind === 'large') this.#owners.sent(one.key, one.manifest);
+      }
+      return page;
+    };
     return {
       changes: (shard, range, position) => {
         this.#checkLogRange(range);

@@ -7,8 +7,8 @@
  *
  *   key   reserved prefix | "owner/" | SHA-256 of the owner, the kind and the name
  *
- * A stored value belongs to its key. A node finds that key among the entries that its cursors have
- * recently sent, which covers snapshots, or in the catalogs of its replicas.
+ * A stored value belongs to its key. A node finds that key among the entries and changes that it
+ * has recently sent, which covers snapshots and watches, or in the catalogs of its replicas.
  */
 import { createHash } from 'node:crypto';
 import { evictOldest, harmless } from '../../runtime/base/index.js';
@@ -93,7 +93,7 @@ export class ConfinedOwners {
     return true;
   }
 
-  /** Called for each large value that a cursor sends to a confined client. */
+  /** Called for each large value that a cursor or a page of the log sends to a confined client. */
   sent(key: Uint8Array, manifest: Uint8Array): void {
     const digest = digestOf(manifest);
     this.#sentKeys.delete(digest);

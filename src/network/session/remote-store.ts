@@ -355,7 +355,7 @@ export class RemoteStore implements PublicStore {
       keepAlive: keepProcessAlive,
       ...reads,
     });
-    return new Watches(logs, () => this.#isOpen);
+    return new Watches(logs, this, () => this.#isOpen);
   }
 
   async close(): Promise<void> {

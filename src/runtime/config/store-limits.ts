@@ -44,9 +44,8 @@ export const transactionAttemptsMax = 100;
 export const optimisticAttemptsMax = 5;
 /** Commits that outlasted expiries, recorded per shard. A transaction older than them runs again. */
 export const expiredRangesMax = 1_024;
-/** Longest large value that a watch reads for a change, and the most bytes of them in a commit. */
-export const watchValueBytesMax = MiB;
-export const watchCommitBytesMax = 64 * MiB;
+/** Bytes of large values that a watch delivers in one commit. */
+export const watchCommitBytesMax = transactionBytesMax;
 /** Longest time for which one attempt blocks others. */
 export const transactionTurnMs = 1_000;
 /** Concurrent transactions of one store; further ones wait in order. */

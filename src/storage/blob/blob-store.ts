@@ -2,10 +2,10 @@
  * Writes, reads and deletes large values on devices. The main thread keeps the state; other threads
  * encode, write and read the bytes.
  *
- *   write -> draft -> its manifest goes through the log -> settle -> read -> unreferenced
+ *   write -> draft -> its manifest goes through the log -> settle -> read -> remove
  *
  * Fragments are durable before the log names them. A crash in between leaves unnamed fragments,
- * which `collectGarbage` deletes, and never a name without data.
+ * which `findGarbage` lists, and never a name without data.
  */
 
 import { assert, Waiters } from '../../runtime/base/index.js';
@@ -14,7 +14,7 @@ import type { FileSystem, Timing } from '../../runtime/io/index.js';
 import type { CodingKernel, FragmentReads } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
 import { startGeneration } from './blob-generation.js';
-import { BlobPins } from './blob-pins.js';
+import { type BlobExtent, BlobPins } from './blob-pins.js';
 import type { BlobDevices } from './blob-ports.js';
 import { type ByteRange, clamped, partsOfRange, readInChunks } from './blob-read-stream.js';
 import { BlobReader } from './blob-reader.js';
@@ -26,8 +26,9 @@ import { decodeManifest, type Manifest } from './manifest.js';
 import { readFrames } from './read-frames.js';
 import { checkReadable, readStripes } from './read-stripes.js';
 import type { DurableCode } from './redundancy.js';
+import { type SizedExtent, sizedExtent } from './replaced-values.js';
 import { SharedSlab } from './shared-slab.js';
-import { type StripeRange, stripeCount, stripeRanges } from './stripe-layout.js';
+import { type StripeRange, stripeRanges } from './stripe-layout.js';
 import { SyncReader } from './sync-reader.js';
 
 /** `memoryBytes` must hold two of the largest stripes. */
@@ -173,34 +174,39 @@ export class BlobStore {
     }
   }
 
+  extentOf({ manifest }: { readonly manifest: Uint8Array }): SizedExtent {
+    return sizedExtent(decodeManifest(this.#deps.kernel, manifest));
+  }
+
   /** Deletes blobs that no version needs; the log must already have that durably. */
-  unreferenced(blobs: Iterable<{ readonly manifest: Uint8Array }>): void {
-    for (const { manifest } of blobs) {
-      const decoded = decodeManifest(this.#deps.kernel, manifest);
-      const width = decoded.data + decoded.parity;
-      this.pins.release({ blob: decoded.blob, stripes: stripeCount(decoded), width });
-    }
+  remove(blobs: readonly BlobExtent[]): void {
+    for (const extent of blobs) this.pins.release(extent);
   }
 
   /**
-   * Deletes unnamed blobs of earlier generations, left by crashed writes, and returns their number.
-   * Call it after the log is applied, when no command can name them any more. `settle` and
-   * `unreferenced` cover the current generation. Yields to the event loop between steps.
+   * Lists the unnamed blobs of earlier generations: replaced values, and those of crashed writes.
+   * Call it after the log is applied, when no command can name them any more. `settle` and the
+   * state report those of the current generation. Yields to the event loop between steps.
    */
-  async collectGarbage(isNamed: (blob: number) => boolean): Promise<number> {
+  async findGarbage(isNamed: (blob: number) => boolean): Promise<SizedExtent[]> {
     const { devices } = this.#deps;
-    const garbage = new Set<number>();
+    const garbage = new Map<number, SizedExtent>();
     let cursor: number | null = 0;
     while (cursor !== null && !this.#isClosed) {
       cursor = devices.visit(cursor, limits.garbageStepEntries, (name, place) => {
         const { blob } = name;
         if (blob >= this.#firstBlob || isNamed(blob)) return;
-        garbage.add(blob);
-        devices.forgetFragment(name, place);
+        const { stripes = 0, width = 0, bytes = 0 } = garbage.get(blob) ?? {};
+        garbage.set(blob, {
+          blob,
+          stripes: Math.max(stripes, name.stripe + 1),
+          width: Math.max(width, name.number + 1),
+          bytes: bytes + place.bytes,
+        });
       });
       if (cursor !== null) await new Promise<void>((resolve) => this.#deps.defer(resolve));
     }
-    return garbage.size;
+    return [...garbage.values()].sort((a, b) => a.blob - b.blob);
   }
 
   /** Rejects unfinished writes and queued reads, and waits for running ones. */

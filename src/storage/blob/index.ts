@@ -58,6 +58,13 @@ export {
   shardId,
   showRedundancy,
 } from './repair-metrics.js';
+export {
+  ReplacedValues,
+  replacedBytesMax,
+  type SizedExtent,
+  type SizedValue,
+  sizedExtent,
+} from './replaced-values.js';
 export { Scrub, type ScrubStep } from './scrub.js';
 export {
   type ShardHealthReport,

@@ -215,7 +215,10 @@ export interface ShardService {
   readonly values: ValueService;
   /** Returns the large values that the shard does not reference, and that no later write will. */
   unnamedValues(values: readonly number[]): Promise<number[]>;
-  /** Returns the large values that the shard references, in a key or for a snapshot. */
+  /**
+   * For an erasure: returns the large values that the shard references, in a key or for a snapshot.
+   * The leader's node also deletes the replaced values that it keeps for watches.
+   */
   namedValues(values: readonly number[]): Promise<number[]>;
   /** The next step of a repair of its large values. */
   repairValues(step: RepairStep, at: RepairPosition): Promise<RepairStepReport>;

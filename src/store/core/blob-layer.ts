@@ -2,9 +2,10 @@
  * The large values of a plain store: devices, blobs and repair. They open with the store if it has
  * large values, otherwise with the first one.
  *
- * An unreferenced blob is deleted only once the write that dropped it is durable. A buffered log is
- * synced first, so that a crash never restores a key without its data. Blobs that could not be
- * deleted take space until the next open; `health` reports them, and no call fails.
+ * An unreferenced blob joins the replaced values, which may delete it, only once the write that
+ * dropped it is durable. A buffered log is synced first, so that a crash never restores a key
+ * without its data. Blobs that could not be deleted take space until the next open; `health`
+ * reports them, and no call fails.
  */
 
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
@@ -21,7 +22,10 @@ import {
   type RedundancyRules,
   type RepairJob,
   type RepairMetrics,
+  ReplacedValues,
+  replacedBytesMax,
   type ShardHealthReport,
+  type SizedExtent,
   stripeCount,
 } from '../../storage/blob/index.js';
 import {
@@ -54,6 +58,8 @@ export interface BlobLayerDeps {
   readonly state: OpenState;
   /** Makes all committed entries durable. */
   readonly syncLog: () => Promise<void>;
+  /** See Log.spaceLeft. */
+  readonly logSpaceLeft: () => number;
   /** The blob that a key refers to now; null if the key is absent or its value is inline. */
   readonly find: (key: Uint8Array) => Promise<BlobEntry | null>;
   readonly metrics: RepairMetrics;
@@ -63,6 +69,7 @@ interface OpenedLayer {
   readonly devices: DeviceSet;
   readonly blobs: BlobStore;
   readonly repair: DeviceRepair;
+  readonly replaced: ReplacedValues<SizedExtent>;
 }
 
 /**
@@ -230,11 +237,18 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     });
   }
 
+  /** Deletes the values that only the history of the log needs. */
+  async dropReplaced(): Promise<void> {
+    await this.#collecting;
+    await this.#deleting;
+    this.#opened?.replaced.clear();
+  }
+
   /** Removes the unreferenced values from the files of the devices. */
   async erase(waits: ErasureWaits): Promise<Obstacle[]> {
     if (this.#opening === null) return [];
     const { backend, state, log } = this.#deps;
-    const { devices, blobs } = await this.#open();
+    const { devices, blobs, replaced } = await this.#open();
     await this.#collecting;
     return eraseDevices({
       backend,
@@ -246,6 +260,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
         const named = await this.#catalog.blobs();
         return values.filter((blob) => !named.has(blob) && !uncommitted.has(blob));
       },
+      collect: async () => replaced.clear(),
       obstacleOf: (values) => {
         const isKept = values.some((blob) => this.#keeps(devices, blob));
         const why = isKept ? this.caveats.join(' ') : this.#garbageFailure?.message;
@@ -261,6 +276,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     const opened = await this.#opening?.catch(harmless('the opener got the error'));
     await this.#deleting;
     await this.#collecting;
+    opened?.replaced.close();
     await opened?.repair.stop();
     await opened?.blobs.close();
     await opened?.devices.close();
@@ -276,7 +292,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   }
 
   async #openNow(): Promise<OpenedLayer> {
-    const { backend, options } = this.#deps;
+    const { backend, options, logSpaceLeft } = this.#deps;
     const redundancy = storeRedundancy(backend, options);
     const rules = rulesOf(redundancy);
     const classes = await backend.blobClasses();
@@ -284,7 +300,12 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     try {
       const blobs = this.#createBlobs(classes, devices, rules);
       const repair = this.#createRepair(classes, devices, blobs);
-      const opened = { devices, blobs, repair };
+      const replaced = new ReplacedValues<SizedExtent>({
+        timers: backend.timers,
+        bytesMax: () => replacedBytesMax(options.snapshotLogBytes, logSpaceLeft(), devices.devices),
+        remove: (values) => blobs.remove(values),
+      });
+      const opened = { devices, blobs, repair, replaced };
       this.#opened = opened;
       if (!options.readOnly) this.startSurvey();
       return opened;
@@ -385,22 +406,23 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     return repair;
   }
 
-  /** After recovery, deletes the fragments of crashed writes and starts repair. */
-  async #collect({ devices, blobs, repair }: OpenedLayer): Promise<void> {
+  /** After recovery, finds the unreferenced values and starts repair. */
+  async #collect({ devices, blobs, repair, replaced }: OpenedLayer): Promise<void> {
     await this.#deps.state.client.whenApplied(this.#openedIndex);
     const named = await this.#catalog.blobs();
-    await blobs.collectGarbage((blob) => named.has(blob) || this.#keeps(devices, blob));
+    replaced.add(await blobs.findGarbage((blob) => named.has(blob) || this.#keeps(devices, blob)));
     if (!this.#isClosed) repair.start();
   }
 
-  /** Deletes unreferenced blobs in batches. The next open retries a failed batch. */
+  /** Releases unreferenced blobs in batches. The next open retries a failed batch. */
   async #deleteUnreferenced(): Promise<void> {
-    const { devices, blobs, repair } = await this.#open();
+    const { devices, blobs, repair, replaced } = await this.#open();
     while (this.#unreferenced.length > 0 && !this.#isClosed) {
       const batch = this.#unreferenced;
       this.#unreferenced = [];
       if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
-      blobs.unreferenced(batch.filter(({ blob }) => !this.#keeps(devices, blob)));
+      const own = batch.filter(({ blob }) => !this.#keeps(devices, blob));
+      replaced.add(own.map((reference) => blobs.extentOf(reference)));
       repair.unreferenced(batch);
     }
   }

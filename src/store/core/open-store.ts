@@ -432,6 +432,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     log,
     state,
     syncLog: () => wal.sync(),
+    logSpaceLeft: () => wal.spaceLeft,
     // Only repair calls it, after the open.
     find: async (key) => {
       const value = await store.reader.get(key, log.committedIndex);

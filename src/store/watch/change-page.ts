@@ -42,7 +42,7 @@ export interface ChangePage {
 export type LoggedChange =
   | { readonly kind: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
   /** A put whose value lies on devices. */
-  | { readonly kind: 'large'; readonly key: Uint8Array }
+  | { readonly kind: 'large'; readonly key: Uint8Array; readonly manifest: Uint8Array }
   | { readonly kind: 'delete'; readonly key: Uint8Array }
   /** Deletes an expired value. Unless it is certain, the value may have been replaced before. */
   | { readonly kind: 'expire'; readonly key: Uint8Array; readonly isCertain: boolean };
@@ -177,7 +177,7 @@ export function* changesIn(
         yield { kind: 'put', key, value: operationValue(command, at) };
         break;
       case operationKinds.blob:
-        yield { kind: 'large', key };
+        yield { kind: 'large', key, manifest: operationValue(command, at) };
         break;
       case operationKinds.expire:
         yield { kind: 'expire', key, isCertain: lapsed !== null };

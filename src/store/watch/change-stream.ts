@@ -47,6 +47,8 @@ export interface RawCommit {
   readonly changes: readonly RawChange[];
 }
 
+export type CommitStream = Pick<ChangeStream, 'position' | 'whenStarted' | 'next' | 'close'>;
+
 export interface ChangeStreamOptions {
   readonly range: KeyRange;
   /** The stream is refused, or ends, unless the commits of the range have one order. */

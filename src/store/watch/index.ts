@@ -25,6 +25,7 @@ export {
   putsLarge,
   unpackPage,
 } from './change-page.js';
+export type { CommitStream } from './change-stream.js';
 export { SpanIndex } from './span-index.js';
 export type { RawChange } from './subscription.js';
 export {
@@ -40,4 +41,4 @@ export {
   type WatchedLogs,
   type WatchStart,
 } from './watched-logs.js';
-export { type CommitStream, type StoreWatches, Watches, type WatchSince } from './watches.js';
+export { type StoreWatches, Watches, type WatchSince } from './watches.js';

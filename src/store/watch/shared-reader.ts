@@ -11,6 +11,7 @@
 import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.js';
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { type TimerHandle, throughOutages } from '../../runtime/io/index.js';
+import { BlobReference } from '../../storage/state/index.js';
 import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
 import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
 import { SpanIndex } from './span-index.js';
@@ -326,5 +327,7 @@ function isDoubtful(change: LoggedChange): boolean {
 function copyOf(change: LoggedChange): RawChange {
   const key = Buffer.from(change.key);
   if (change.kind === 'put') return { type: 'put', key, value: Buffer.from(change.value) };
-  return change.kind === 'large' ? { type: 'put', key, value: undefined } : { type: 'del', key };
+  if (change.kind !== 'large') return { type: 'del', key };
+  const large = new BlobReference(Buffer.from(change.manifest));
+  return { type: 'put', key, value: undefined, large };
 }

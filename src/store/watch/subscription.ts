@@ -2,12 +2,18 @@
 
 import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.js';
 import { assert, type KeyRange } from '../../runtime/base/index.js';
+import type { BlobReference } from '../../storage/state/index.js';
 import type { FeedPosition } from './change-feed.js';
 
 /** Watches of the same key share the bytes. */
 export type RawChange =
-  /** `value` is undefined for a large value. */
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array | undefined }
+  | {
+      readonly type: 'put';
+      readonly key: Uint8Array;
+      /** Undefined for a large value, until ValueStream has read it from `large`. */
+      readonly value: Uint8Array | undefined;
+      readonly large?: BlobReference;
+    }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
 export interface ShardCommit {
@@ -101,7 +107,7 @@ export class Subscription {
     if (last?.version === version) last.changes.push(change);
     else this.#commits.push({ version, changes: [change] });
     this.#bytes += changeBytes + name.length;
-    if (change.type === 'put') this.#bytes += change.value?.length ?? 0;
+    if (change.type === 'put') this.#bytes += (change.value ?? change.large?.manifest)?.length ?? 0;
     return true;
   }
 

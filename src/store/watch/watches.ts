@@ -2,7 +2,12 @@
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import { harmless, type KeyRange } from '../../runtime/base/index.js';
 import { eraOf, floorOf, versionFloorKey } from '../../storage/state/index.js';
-import { ChangeStream, type ChangeStreamOptions, type StreamStart } from './change-stream.js';
+import {
+  ChangeStream,
+  type ChangeStreamOptions,
+  type CommitStream,
+  type StreamStart,
+} from './change-stream.js';
 import { SharedReader } from './shared-reader.js';
 import {
   type GivenPosition,
@@ -12,6 +17,7 @@ import {
   type Versions,
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
+import { ValueStream, type WatchedStore, WatchedValues } from './watched-values.js';
 
 /** Without a position or a snapshot, a watch begins at its call. */
 export interface WatchSince {
@@ -20,6 +26,8 @@ export interface WatchSince {
   readonly snapshot?: number | undefined;
   /** See ChangeStreamOptions. */
   readonly isOrdered?: boolean;
+  /** Most bytes of large values in a commit. Without it, the stream reads no large value. */
+  readonly largeBytesMax?: number | undefined;
 }
 
 export interface StoreWatches {
@@ -36,8 +44,6 @@ export interface StoreWatches {
   open(range: KeyRange, since?: WatchSince): CommitStream;
 }
 
-export type CommitStream = Pick<ChangeStream, 'position' | 'whenStarted' | 'next' | 'close'>;
-
 /** Invariant: a group has at most one reader, which leaves the map when it closes. */
 export class Watches implements StoreWatches {
   readonly logs: WatchedLogs;
@@ -45,15 +51,17 @@ export class Watches implements StoreWatches {
   /** By group, while it has subscriptions. */
   readonly #readers = new Map<number, SharedReader>();
   readonly #floorRecords = new Map<number, Promise<Uint8Array | undefined>>();
+  readonly #values: WatchedValues;
   readonly #isOpen: () => boolean;
   #era: number | null = null;
   #scratchEra: number | null = null;
   #isClosed = false;
 
   /** `isStoreOpen` is for an owner that cannot call `close`. */
-  constructor(logs: WatchedLogs, isStoreOpen = (): boolean => true) {
+  constructor(logs: WatchedLogs, store: WatchedStore, isStoreOpen = (): boolean => true) {
     this.#isOpen = () => !this.#isClosed && isStoreOpen();
     this.logs = logs;
+    this.#values = new WatchedValues(store);
   }
 
   get storeId(): string | null {
@@ -70,7 +78,8 @@ export class Watches implements StoreWatches {
     this.#era = (await this.#eraOf(first).catch(harmless('each watch reads it again'))) ?? null;
   }
 
-  open(range: KeyRange, { position, snapshot, isOrdered = false }: WatchSince = {}): ChangeStream {
+  open(range: KeyRange, since: WatchSince = {}): CommitStream {
+    const { position, snapshot, isOrdered = false, largeBytesMax: bytesMax } = since;
     const start: StreamStart =
       position === undefined
         ? { kind: 'store', snapshot }
@@ -86,7 +95,16 @@ export class Watches implements StoreWatches {
       fixedEra: this.#era,
       scratchEra: this.#scratchEra,
     };
-    return new ChangeStream(options, start);
+    const stream = new ChangeStream(options, start);
+    if (bytesMax === undefined) return stream;
+    const { timers } = this.logs;
+    return new ValueStream({
+      stream,
+      values: this.#values,
+      bytesMax,
+      timers,
+      isOpen: this.#isOpen,
+    });
   }
 
   /** Ends all streams. */

@@ -32,7 +32,8 @@ async function liveBytesNow(): Promise<number> {
 }
 
 test.before(async () => {
-  db = await open(temporaryFolder());
+  // The history has no room for a replaced value.
+  db = await open(temporaryFolder(), { snapshotLogBytes: 64 * 1024 });
   await db.put('key', old, { valueEncoding: 'buffer' });
   liveBytes = await liveBytesNow();
   server = createServer(async (request, response) => {

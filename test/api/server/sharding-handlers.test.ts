@@ -165,6 +165,28 @@ async function entriesAt(channel: RpcChannel): Promise<string[][]> {
   return found;
 }
 
+test('a watch has the large value of each put, or only keys', async () => {
+  await onSockets(1, async ([address = '']) => {
+    const client = new RpcClient({ certificates: null, timers: nodeTimers() });
+    const channel = client.shared(address);
+    const watches = [false, true].map((keysOnly) => {
+      const request = { range: undefined, since: '', keysOnly };
+      return channel.list(service, methods.watch, request, { timeoutMs: 60_000 });
+    });
+    for (const watch of watches) await watch.next();
+    const values = ['1', '2', '3'].map((digit) => digit.repeat(digit === '3' ? 1 : 1_200_000));
+    for (const value of values) await channel.call(service, methods.put, putOf('k', value), inTime);
+    for (const [at, watch] of watches.entries()) {
+      const seen: (string | undefined)[] = [];
+      for await (const { changes } of watch) {
+        if (seen.push(...changes.map(({ value }) => value?.toString())) === values.length) break;
+      }
+      assert.ok(values.every((value, put) => seen[put] === (at === 0 ? value : undefined)));
+    }
+    client.close();
+  });
+});
+
 test('idempotency keys and watches outlast a leader, and stale reads a quorum', async () => {
   await onSockets(3, async (addresses, nodes) => {
     const client = new RpcClient({ certificates: null, timers: nodeTimers() });

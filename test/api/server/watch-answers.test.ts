@@ -20,7 +20,13 @@ test('a position is sent when it has advanced, and never ahead of a commit', asy
     next: () => commit.promise,
     close: () => undefined,
   };
-  const answers = watchAnswers(stream, memoryTimers(clock), signal, () => () => undefined);
+  const answers = watchAnswers(
+    () => stream,
+    { since: '' },
+    memoryTimers(clock),
+    signal,
+    () => () => undefined,
+  );
   const iterator = answers[Symbol.asyncIterator]();
   const after = async (...steps: (() => void)[]) => {
     const answer = iterator.next();
@@ -60,7 +66,9 @@ test('a watch ends when a leader of its shards stays silent, and no other watch 
     };
     const logs = { shardsOf: () => shards, newestOf };
     const follow = (lost: () => void) => leaders.follow(logs, {}, lost);
-    const answers = watchAnswers(stream, timers, signal, follow)[Symbol.asyncIterator]();
+    const answers = watchAnswers(() => stream, { since: '' }, timers, signal, follow)[
+      Symbol.asyncIterator
+    ]();
     answers.next().catch(({ code }) => ended.push(`${shards} ${code}`));
   };
   const pass = async (rounds: number) => {

@@ -133,7 +133,7 @@ test('after a power cut at any call: what is named is whole, and all else is gar
       assert.ok((await store.read(manifest)).equals(value), `state ${i}`);
     }
     const isNamed = (blob: number) => state.named.some((one) => one.blob === blob);
-    await store.collectGarbage(isNamed);
+    store.remove(await store.findGarbage(isNamed));
     assert.equal(blobsOf(devices), state.named.map(({ blob }) => blob).sort(), `state ${i}`);
     const fresh = await store.write(key, randomValue(100));
     assert.ok(fresh.blob > known, `state ${i}: a fresh name`);
@@ -181,7 +181,7 @@ test('unreferenced blobs leave their devices, pinned ones later', async () => {
   }
   const [a, b, c] = drafts as [(typeof drafts)[0], (typeof drafts)[0], (typeof drafts)[0]];
   store.pins.pin(b.blob);
-  store.unreferenced([a, b]);
+  store.remove([store.extentOf(a), store.extentOf(b)]);
   assert.equal(blobsOf(devices), [b.blob, c.blob]);
   store.pins.unpin(b.blob);
   assert.equal(blobsOf(devices), [c.blob]);

@@ -206,21 +206,19 @@ test('garbage is collected by proof: named blobs and those of this session stay'
   store.settle(named, 'committed');
   // Durable, but the process dies before the log has the name.
   const unnamed = await store.write(new Uint8Array(1), randomValue(small));
-  assert.is(
-    await store.collectGarbage((blob) => blob === named.blob),
-    0,
-    'nothing of this session',
-  );
+  assert.equal(await store.findGarbage(() => false), [], 'nothing of this session');
   await store.close();
 
   const later = fixture({ devices });
   const isNamed = (blob: number) => blob === named.blob;
-  assert.is(await later.store.collectGarbage(isNamed), 1);
+  const garbage = await later.store.findGarbage(isNamed);
+  assert.equal(garbage, [later.store.extentOf(unnamed)]);
+  later.store.remove(garbage);
   assert.equal(devices.blobs, [named.blob]);
   assert.ok(!devices.blobs.includes(unnamed.blob));
   const fresh = await later.store.write(new Uint8Array(1), randomValue(small));
   assert.ok(fresh.blob > unnamed.blob, 'names are never used twice');
-  assert.is(await later.store.collectGarbage(isNamed), 0, 'a write under way is none');
+  assert.equal(await later.store.findGarbage(isNamed), [], 'a write under way is none');
   assert.ok((await later.store.read(named.manifest)).length === small);
 });
 
@@ -230,7 +228,7 @@ test('an unreferenced blob stays while it is pinned, and goes with the last pin'
   store.settle(draft, 'committed');
   store.pins.pin(draft.blob);
   store.pins.pin(draft.blob);
-  store.unreferenced([draft]);
+  store.remove([store.extentOf(draft)]);
   store.pins.unpin(draft.blob);
   assert.is((await store.read(draft.manifest)).length, small);
   store.pins.unpin(draft.blob);
@@ -244,7 +242,7 @@ test('a blob that dies while it is read or streamed is read to its end', async (
   const draft = await store.write(new Uint8Array(1), value);
   store.settle(draft, 'committed');
   const read = store.read(draft.manifest);
-  store.unreferenced([draft]);
+  store.remove([store.extentOf(draft)]);
   assert.ok((await read).equals(value));
   assert.equal(devices.blobs, []);
 
@@ -252,7 +250,7 @@ test('a blob that dies while it is read or streamed is read to its end', async (
   store.settle(second, 'committed');
   const chunks: Buffer[] = [];
   for await (const chunk of store.readStream(second.manifest)) {
-    store.unreferenced([second]);
+    store.remove([store.extentOf(second)]);
     chunks.push(chunk);
   }
   assert.ok(Buffer.concat(chunks).equals(value));

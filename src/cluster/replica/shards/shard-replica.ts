@@ -358,6 +358,7 @@ export class ShardReplica implements StoreReplica {
   /** See ShardService. */
   async namedValues(values: readonly number[]): Promise<number[]> {
     await this.#deps.state.client.whenApplied(await this.confirm());
+    this.#deps.values.replaced.clear();
     return this.#values.inCatalog(values);
   }
 

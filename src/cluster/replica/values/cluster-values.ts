@@ -24,9 +24,11 @@ import {
   type Manifest,
   nonceBytes,
   partsOfRange,
+  ReplacedValues,
   readFrames,
   readInChunks,
   SharedSlab,
+  type SizedValue,
   type StripeRange,
   SyncReader,
   slotBytes,
@@ -73,6 +75,14 @@ export interface ClusterValuesDeps {
   readonly replicas: () => number;
   /** Whether to compress a new value. */
   readonly compresses: () => boolean;
+  /** See replacedBytesMax. */
+  readonly replacedBytesMax: () => number;
+}
+
+/** A value that a shard has dropped while this node led it. */
+export interface ReplacedValue extends SizedValue {
+  readonly manifest: Uint8Array;
+  readonly shard: { remove(values: readonly ReplacedValue[]): void };
 }
 
 /**
@@ -81,6 +91,8 @@ export interface ClusterValuesDeps {
  */
 export class ClusterValues implements ValueService, ServedValues {
   readonly pins: BlobPins;
+  /** All shards that this node leads share one budget. */
+  readonly replaced: ReplacedValues<ReplacedValue>;
   readonly #deps: ClusterValuesDeps;
   readonly #names: ValueNames;
   readonly #writes: BlobWrites;
@@ -116,6 +128,13 @@ export class ClusterValues implements ValueService, ServedValues {
     this.#search = new FragmentSearch(nodes, backend.timers);
     this.pins = new BlobPins(({ blob, stripes, width }) => {
       devices.forgetBlob(blob, stripes, width);
+    });
+    this.replaced = new ReplacedValues({
+      timers: backend.timers,
+      bytesMax: deps.replacedBytesMax,
+      remove: (values) => {
+        for (const [shard, own] of groupBy(values, (value) => value.shard)) shard.remove(own);
+      },
     });
   }
 
@@ -156,6 +175,8 @@ export class ClusterValues implements ValueService, ServedValues {
       return manifest;
     } catch (error) {
       stream.abort();
+      // The budget follows only the free space of this node.
+      if (isThemisError(error, 'THEMIS_DISK_FULL')) this.replaced.clear();
       throw error;
     }
   }
@@ -308,6 +329,7 @@ export class ClusterValues implements ValueService, ServedValues {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.replaced.close();
     await this.#writes.close();
   }
 
@@ -384,6 +406,7 @@ export interface LargeValues {
   readonly values: ClusterValues;
   /** On the devices of this node. */
   readonly fragments: LocalFragments;
+  readonly replacedBytesMax: () => number;
 }
 
 const epochMs = Date.UTC(2020, 0);

@@ -3,6 +3,9 @@
  * to, and scrubs the others. The scrub deletes a damaged fragment, and the leader of its shard
  * rebuilds it.
  *
+ * It spares the newest unreferenced values for watches, within their budget. A leader has a list of
+ * such values only in memory, so this rule keeps them across restarts and elections.
+ *
  * A node need not have a replica of a fragment's shard, so it scrubs in the order of its index, not
  * of a catalog. Positions in the index do not survive a restart.
  */
@@ -19,6 +22,8 @@ export interface FragmentUpkeepDeps extends Timing {
   readonly fragments: LocalFragments;
   /** Filters for values that no shard names; each leader confirms its leadership first. */
   readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
+  /** See replacedBytesMax. */
+  readonly replacedBytesMax: () => number;
   readonly metrics: RepairMetrics;
   readonly events: EventLog;
   readonly background: BackgroundScheduler;
@@ -36,6 +41,8 @@ export class FragmentUpkeep {
   #timer: TimerHandle | null = null;
   #running: Promise<void> | null = null;
   #collectedMs = Number.NEGATIVE_INFINITY;
+  /** Bytes of unreferenced values that the last collection has left for watches. */
+  #sparedBytes = 0;
   #scrub: Scrub | null = null;
 
   constructor(deps: FragmentUpkeepDeps) {
@@ -60,17 +67,26 @@ export class FragmentUpkeep {
   /** Deletes fragments of values that no shard names; resolves with how many values. */
   async collect(): Promise<number> {
     const { fragments, unnamed } = this.#deps;
-    const found = new Set<number>();
-    await this.#visitAll((value) => {
-      if (!fragments.recent.has(value)) found.add(value);
+    this.#sparedBytes = 0;
+    const found = new Map<number, number>();
+    await this.#visitAll((value, bytes) => {
+      if (!fragments.recent.has(value)) found.set(value, bytes + (found.get(value) ?? 0));
     });
     const garbage = new Set<number>();
-    const values = [...found];
+    const values = [...found.keys()];
     for (let at = 0; at < values.length; at += askedMax) {
       for (const value of await unnamed(values.slice(at, at + askedMax))) garbage.add(value);
     }
+    const bytesMax = this.#deps.replacedBytesMax();
+    for (const value of [...garbage].sort((a, b) => b - a)) {
+      const bytes = found.get(value) as number;
+      if (bytes > bytesMax) continue;
+      if (this.#sparedBytes + bytes > bytesMax) break;
+      this.#sparedBytes += bytes;
+      garbage.delete(value);
+    }
     if (garbage.size === 0) return 0;
-    await this.#visitAll((value, remove) => {
+    await this.#visitAll((value, _bytes, remove) => {
       // Check `recent` again: a leader may have located the value meanwhile, for a new write.
       if (garbage.has(value) && !fragments.recent.has(value)) remove();
     });
@@ -107,7 +123,9 @@ export class FragmentUpkeep {
     this.#scrub.start();
     metrics.scrubAgeSeconds.set(this.#scrub.ageSeconds);
     try {
-      if (clock.monotonicMs() - this.#collectedMs < limits.surveyIntervalMs) return;
+      const isDue = clock.monotonicMs() - this.#collectedMs >= limits.surveyIntervalMs;
+      // The budget follows the free space; small changes can wait.
+      if (!isDue && this.#sparedBytes <= 2 * this.#deps.replacedBytesMax()) return;
       this.#collectedMs = clock.monotonicMs();
       await this.collect();
     } catch (error) {
@@ -115,8 +133,10 @@ export class FragmentUpkeep {
     }
   }
 
-  /** Visits the value of each fragment, with a function that deletes the fragment. */
-  async #visitAll(visit: (value: number, remove: () => void) => void): Promise<void> {
+  /** Visits the value and size of each fragment, with a function that deletes the fragment. */
+  async #visitAll(
+    visit: (value: number, bytes: number, remove: () => void) => void,
+  ): Promise<void> {
     const { fragments, timers, background } = this.#deps;
     const devices: DeviceSet | null = fragments.opened;
     const pass = background.begin('survey');
@@ -124,7 +144,7 @@ export class FragmentUpkeep {
       const from: number = cursor;
       cursor = await pass.step(() =>
         devices.visit(from, limits.garbageStepEntries, (name, place) => {
-          visit(name.blob, () => devices.forgetFragment(name, place));
+          visit(name.blob, place.bytes, () => devices.forgetFragment(name, place));
         }),
       );
       // Yields to the event loop.

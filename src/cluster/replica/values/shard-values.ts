@@ -1,6 +1,7 @@
 /**
  * The large values of one shard at one node, as its store reads and writes them. Only the leader
- * deletes fragments, although followers apply the same deletions.
+ * deletes fragments, although followers apply the same deletions. It first keeps an unreferenced
+ * value among the replaced values of its node, for watches.
  */
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -8,6 +9,7 @@ import {
   type BlobDraft,
   type ByteRange,
   decodeManifest,
+  sizedExtent,
   stripeCount,
 } from '../../../storage/blob/index.js';
 import { type BlobReference, blobOf } from '../../../storage/state/index.js';
@@ -15,6 +17,7 @@ import { lostBeforeWrite, type ValueStat } from '../../../store/contract/index.j
 import type { StoreBlobs } from '../../../store/core/index.js';
 import { orInline, type WrittenValue } from '../../../store/values/index.js';
 import type { WriteOperation } from '../../../store/writes/index.js';
+import type { ReplacedValue } from './cluster-values.js';
 import { ValueRepair, type ValueRepairDeps } from './value-repair.js';
 
 interface ShardValuesDeps extends ValueRepairDeps {
@@ -155,16 +158,32 @@ export class ShardValues implements StoreBlobs {
 
   unreferenced(blobs: readonly BlobReference[]): void {
     this.upkeep.repair?.unreferenced(blobs);
-    // After a slot move another shard may refer to them; nodes then ask all shards first.
-    if (!this.#deps.isWhole() || this.#deps.fence().ballot === 0) return;
+    if (!this.#mayRemove) return;
+    const { values, kernel } = this.#deps;
+    const replaced = blobs.map(({ blob, manifest }): ReplacedValue => {
+      const { bytes } = sizedExtent(decodeManifest(kernel, manifest));
+      // The reference may be a view of a much larger buffer.
+      return { blob, bytes, manifest: Uint8Array.from(manifest), shard: this };
+    });
+    values.replaced.add(replaced);
+  }
+
+  /** Deletes values that `unreferenced` has kept. */
+  remove(blobs: readonly ReplacedValue[]): void {
+    if (!this.#mayRemove) return;
     this.#remove(blobs).catch((error: unknown) => {
       // The node is stopping; the upkeep of each node deletes the rest.
       if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
     });
   }
 
+  /** After a slot move another shard may refer to a value; nodes then ask all shards first. */
+  get #mayRemove(): boolean {
+    return this.#deps.isWhole() && this.#deps.fence().ballot !== 0;
+  }
+
   /** Upkeep later deletes the values that are kept here. */
-  async #remove(blobs: readonly BlobReference[]): Promise<void> {
+  async #remove(blobs: readonly ReplacedValue[]): Promise<void> {
     const unread = new Set(await this.#outsideSnapshots(blobs.map(({ blob }) => blob)));
     for (const { blob } of blobs) this.#ownValues.delete(blob);
     const removed = blobs.filter(({ blob }) => unread.has(blob));

@@ -69,7 +69,7 @@ async function hold({ keys, sleep, record }: WorkloadWorker<OverwriteEntry>, pre
   }
 }
 
-/** Runs until the store closes. A watch omits the bytes of large values. */
+/** Runs until the store closes. */
 async function watchPuts({ keys, record }: WorkloadWorker<OverwriteEntry>, prefix: string) {
   const seen = new Set<number>();
   for await (const { changes } of keys.watch(rangeOf(prefix))) {

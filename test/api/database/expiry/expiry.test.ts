@@ -1,4 +1,5 @@
 /** Expiry on a virtual clock: space on devices, the time of a sublevel, and invalid times. */
+import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newMachine, onDevices } from '../../../crash/memory-machine.js';
@@ -6,9 +7,10 @@ import { codeOfFailure } from '../../../fixtures/failures.js';
 import { openWorld, pass } from './expiry-world.js';
 
 test('a large value gives back its room on the devices', async () => {
-  const world = await openWorld(newMachine(), onDevices);
+  const world = await openWorld(newMachine(), { ...onDevices, snapshotLogBytes: 65_536 });
   const { db } = world;
-  const value = 'x'.repeat(5_000);
+  // Too large for the history to keep it.
+  const value = randomBytes(40_000).toString('base64');
   await db.put('put', value, { ttlMs: 1_500 });
   await db.batch([{ type: 'put', key: 'batch', value, ttlMs: 1_500 }]);
   const live = async () => (await db.devices()).reduce((sum, one) => sum + one.liveBytes, 0);

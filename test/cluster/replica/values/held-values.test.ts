@@ -14,6 +14,8 @@ const release = keepProcessAlive();
 test.after(release);
 
 const key = bytes('{k}:film');
+/** The history has no room for a replaced value. */
+const options = clusterOptions({ snapshotLogBytes: MiB, compression: false });
 
 /** Another node leads the shard when it resolves. */
 async function moveLeader({ cluster }: ClusterStore): Promise<void> {
@@ -32,7 +34,7 @@ function setReachable({ cluster }: ClusterStore, node: number, value: boolean): 
 }
 
 test('a snapshot has its large values although the next leader replaced them', async () => {
-  const { store, connect } = await serveCluster(newDisk(), clusterOptions());
+  const { store, connect } = await serveCluster(newDisk(), options);
   const client = await connect();
   const value = Buffer.alloc(5 * MiB, 'old');
   const replaced = Buffer.alloc(2 * MiB, 'new');
@@ -57,7 +59,7 @@ test('a snapshot has its large values although the next leader replaced them', a
 
 for (const deleter of ['its own node', 'the next leader']) {
   test(`upkeep spares the snapshot of a silent node, after a delete by ${deleter}`, async () => {
-    const store = await openOnDisk(newDisk(), clusterOptions());
+    const store = await openOnDisk(newDisk(), options);
     const value = Buffer.alloc(5 * MiB, 'old');
     await store.put(key, value);
     const { blob } = must((await store.stat(key))?.large, 'it is large');
@@ -80,7 +82,7 @@ for (const deleter of ['its own node', 'the next leader']) {
 }
 
 test('a value of this leadership frees its space beside a silent node', async () => {
-  const store = await openOnDisk(newDisk(), clusterOptions());
+  const store = await openOnDisk(newDisk(), options);
   const { node } = (await store.cluster.whenServed(1)).node.self;
   const { fragments } = must(store.cluster.nodes[node - 1], 'it runs').largeValues;
   const count = () => fragments.opened?.devices[0]?.fragments ?? 0;

@@ -93,8 +93,8 @@ test('a range is read from the stripes that hold it', async () => {
   await store.close();
 });
 
-test('fragments of a value that was replaced are deleted', async () => {
-  const store = await openOnDisk(newDisk(), clusterOptions());
+test('fragments of a value that was replaced are deleted, beyond the budget for watches', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions({ snapshotLogBytes: MiB }));
   const fragments = (): number => {
     const devices = store.cluster.nodes.flatMap((node) => {
       return node?.largeValues.fragments.opened?.devices ?? [];

@@ -32,9 +32,10 @@ function counts(store: ClusterStore): number[] {
   return fragmentsOf(store).map(({ opened }) => opened?.devices[0]?.fragments ?? 0);
 }
 
-function upkeepOf(store: ClusterStore, fragments: LocalFragments, clock: Clock): FragmentUpkeep {
+function upkeepOf(store: ClusterStore, fragments: LocalFragments, clock: Clock, spared = 0) {
   return new FragmentUpkeep({
     fragments,
+    replacedBytesMax: () => spared,
     unnamed: (values) => unnamedAt(store.leaders, values),
     clock,
     events: new EventLog(clock),
@@ -158,7 +159,7 @@ test('how many more fragments may be lost is told while there are too few nodes'
   await store.close();
 });
 
-test('fragments that no write names are deleted after their time', async () => {
+test('fragments that no write names are deleted after their time, beyond the budget for watches', async () => {
   let laterMs = 0;
   const { monotonicMs, wallMs } = virtualClock;
   const clock = { monotonicMs: () => monotonicMs() + laterMs, wallMs };
@@ -168,15 +169,16 @@ test('fragments that no write names are deleted after their time', async () => {
   const before = counts(store);
   const [first] = store.cluster.nodes;
   await first?.largeValues.values.stage([value]);
-  const collect = async (): Promise<number> => {
+  const collect = async (spared = 0): Promise<number> => {
     let deleted = 0;
     for (const fragments of fragmentsOf(store)) {
-      deleted += await upkeepOf(store, fragments, clock).collect();
+      deleted += await upkeepOf(store, fragments, clock, spared).collect();
     }
     return deleted;
   };
   assert.is(await collect(), 0, 'a write may name them yet');
   laterMs = limits.unnamedValueMs + 1;
+  assert.is(await collect(2 * value.length), 0, 'the history may name them');
   assert.ok((await collect()) > 0);
   assert.equal(counts(store), before);
   assert.ok(value.equals(must(await store.get(key), 'it has a name')));
