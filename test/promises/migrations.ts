@@ -431,6 +431,27 @@ export const migrations: Topic = {
     await release((person) => ({ ...person, all: { ...person }, isChosen: Math.random() < 0.5 }));
   },
 
+  'a watch marks the puts of a migration, and no others': async ({ db, prefix, own }) => {
+    const old = await firstRelease(db, prefix, 1);
+    const watches = [own(old.watch()), own(old.watch({ values: false }))] as const;
+    await Promise.all(watches.map((watch) => watch.started()));
+    const people = await openPeople(db, prefix, { migrations: { 1: roles } });
+    await old.put({ id: 0, cents: 2 });
+    await people.update([0], (person) => raise(person as Person));
+    await openPeople(db, prefix, { migrations: { 1: roles, 2: { defaults: { zone: 1 } } } });
+    await people.del([0]);
+    const [withValues, withKeys] = [await take(watches[0], 5), await take(watches[1], 5)];
+    const marks = [1, undefined, undefined, 2, undefined];
+    assert.equal(
+      withValues.map(({ changes: [one] }) => [one?.migration, one?.value?.cents]),
+      [1, 2, 3, 3, undefined].map((cents, at) => [marks[at], cents]),
+    );
+    assert.equal(
+      withKeys.map(({ changes: [one] }) => [one?.migration, one?.value]),
+      marks.map((mark) => [mark, undefined]),
+    );
+  },
+
   'a watch names the migration that fails for an earlier version': async ({ db, prefix, own }) => {
     const old = await openPeople(db, prefix);
     const since = await own(old.watch()).started();

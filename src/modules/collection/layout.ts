@@ -16,10 +16,13 @@
  *
  * The stamp is 8 random bytes, new with each write: an entry and a record with one stamp are of one
  * commit, and have one expiry. `revision` and `oldest` (record-shape.ts) always take 16 bits.
+ * A migration writes `oldest` with the CBOR header of a negative number, which marks its write for
+ * watches. Releases up to 0.5.0 ignore that header.
  */
 import { randomFillSync } from 'node:crypto';
 import { decodeTuple, encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.js';
 import {
+  assert,
   copyBytes,
   isThemisError,
   KiB,
@@ -68,9 +71,10 @@ export const recordStart = header.length + stampBytes;
 /** The first byte of a value with revisions: an array of four. Themis 0.3.0 refuses it. */
 const revisedHeader = 0x84;
 const uint16Header = 0x19;
+const negative16Header = 0x39;
 const revisionsBytes = 6;
-/** The distances of the two numbers from the end of a value. */
-const fromEnd = { revision: 5, oldest: 2 } as const;
+/** The distances of the two numbers, and of the header of `oldest`, from the end of a value. */
+const fromEnd = { revision: 5, mark: 3, oldest: 2 } as const;
 
 const random = Buffer.alloc(512 * stampBytes);
 let randomUsed = random.length;
@@ -169,6 +173,14 @@ export class CollectionLayout {
   revised({ key, value }: StoredRecord, record: Fields, revisions: Revisions): StoredRecord {
     const stamp = value.subarray(header.length, recordStart);
     return { key, value: framed(stamp, encodedRecord(record), revisions), record };
+  }
+
+  /** A record as its migration writes it. Throws THEMIS_RECORD_INVALID. */
+  storedByMigration(given: unknown): StoredRecord {
+    const stored = this.stored(given);
+    assert(revisionOfRecord(stored.value) > 0, 'a migrated record has revisions');
+    stored.value[stored.value.length - fromEnd.mark] = negative16Header;
+    return stored;
   }
 
   /** Throws THEMIS_RECORD_INVALID. */
@@ -375,6 +387,13 @@ export function recordEndAt(memory: DataView, from: number, to: number, revision
 export function revisionOfRecord(value: Buffer): number {
   const isRevised = value[0] === revisedHeader && value.length > recordStart + revisionsBytes;
   return isRevised ? value.readUInt16BE(value.length - fromEnd.revision) : 0;
+}
+
+/** The number of the migration that wrote the value; undefined for the write of a program. */
+export function migrationOfWrite(value: Buffer): number | undefined {
+  const revision = revisionOfRecord(value);
+  const isMarked = revision > 0 && value[value.length - fromEnd.mark] === negative16Header;
+  return isMarked ? revision : undefined;
 }
 
 export function revisionsOfRecord(value: Buffer): Revisions {

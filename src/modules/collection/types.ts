@@ -1,6 +1,6 @@
 /** The public types of collections. */
 import type { AbstractSnapshot } from 'abstract-level';
-import type { Transactional, Watch } from '../../api/database/index.js';
+import type { Transactional, Watch, WithoutValues } from '../../api/database/index.js';
 import type { KeyPart, SignalOptions, WriteConditions } from '../../api/level/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 
@@ -245,6 +245,8 @@ export interface CollectionCalls<T, Key, Indexes, Input = T> extends RecordQueri
 export interface CollectionWatchOptions<Key> extends QueryBounds<Key>, SignalOptions {
   /** As for `db.watch`. */
   readonly since?: string | AbstractSnapshot;
+  /** False delivers only keys. Default: true. */
+  readonly values?: true;
 }
 
 /**
@@ -261,7 +263,8 @@ export interface Collection<
   readonly name: string;
   /** The fields of the key. */
   readonly key: readonly string[];
-  /** Yields the commits that change records of a range of keys. */
+  /** Yields the commits that change records of a range of keys. A migration marks its puts. */
+  watch(options: WithoutValues<CollectionWatchOptions<Key>>): Watch<Key, undefined>;
   watch(options?: CollectionWatchOptions<Key>): Watch<Key, T>;
   /** Deletes an index from the store. Queries of it then fail with THEMIS_COLLECTION_CHANGED. */
   dropIndex(name: string): Promise<void>;
