@@ -46,6 +46,7 @@ test('no call repeats a secret, or makes it the name of a folder', async () => {
       (archiveKeyFile) => open(directory, { archive: `${folder}/a`, archiveKeyFile }),
     ],
     [urls, (url) => db.backup(url)],
+    [urls, (url) => db.collection('c', { key: url as never })],
     [urls, (url) => restore(url, directory)],
     [
       [...addresses, `srv:${secret}@localhost`, `me:${secret},${secret} @${host}`],

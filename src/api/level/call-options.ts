@@ -5,7 +5,7 @@
 import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { HeldLease } from '../../protocols/leases/index.js';
-import { invalid } from '../../runtime/base/index.js';
+import { invalid, withoutSecrets } from '../../runtime/base/index.js';
 import { meantBy } from './near-misses.js';
 
 export interface ValueRule {
@@ -193,6 +193,8 @@ const toTag = Object.prototype.toString;
 
 /** A caller's value in a message, without the contents of objects. */
 export function shown(value: unknown): string {
-  const text = inspect(value, { depth: -1, maxStringLength: 40 });
+  // A cut could leave a password without the `@` that marks it.
+  const masked = typeof value === 'string' ? withoutSecrets(value) : value;
+  const text = inspect(masked, { depth: -1, maxStringLength: 40 });
   return typeof value === 'string' ? `the string ${text}` : text.slice(0, 60);
 }
