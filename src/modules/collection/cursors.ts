@@ -6,7 +6,7 @@
  * bounds may move between two pages.
  */
 import { crc32 } from 'node:zlib';
-import { latin1, ThemisError } from '../../runtime/base/index.js';
+import { copyBytes, ThemisError } from '../../runtime/base/index.js';
 import {
   type GivenBounds,
   higher,
@@ -42,19 +42,18 @@ const flags = { reverse: 1, isBackward: 2, includesKey: 4 } as const;
 const checksumBytes = 4;
 
 export function cursorAt(query: CursorQuery, position: CursorPosition): string {
-  const key = position.key.toString('latin1', query.sorting.prefix.length);
-  const text = String.fromCharCode(flagsOf(query, position)) + key;
-  return sealed(query.secret, contextOf(query), text).toString('base64url');
+  const { key } = position;
+  const start = query.sorting.prefix.length;
+  const text = Buffer.allocUnsafe(1 + key.length - start);
+  text[0] = flagsOf(query, position);
+  copyBytes(text, 1, key, start, key.length - start);
+  // The start of a scope determines its end.
+  return sealed(query.secret, query.scope.gte, text).toString('base64url');
 }
 
 function flagsOf({ reverse }: CursorQuery, { isBackward, includesKey }: CursorPosition): number {
   const ofPosition = (isBackward ? flags.isBackward : 0) | (includesKey ? flags.includesKey : 0);
   return ofPosition | (reverse ? flags.reverse : 0);
-}
-
-/** The start of a scope determines its end. */
-function contextOf({ scope, reverse }: CursorQuery): string {
-  return `${reverse} ${latin1(scope.gte)}`;
 }
 
 /** The position of the page on the other side of the same point. */
@@ -83,10 +82,11 @@ export function parseCursor(
 }
 
 function sealedPosition(query: CursorQuery, bytes: Buffer): CursorPosition | undefined {
-  const text = unsealed(query.secret, contextOf(query), bytes);
+  const text = unsealed(query.secret, query.scope.gte, bytes);
   if (text === null) return undefined;
-  const key = Buffer.concat([query.sorting.prefix, Buffer.from(text.slice(1), 'latin1')]);
-  return positionAt(key, text.charCodeAt(0));
+  const key = Buffer.concat([query.sorting.prefix, text.subarray(1)]);
+  const position = positionAt(key, text.readUInt8());
+  return flagsOf(query, position) === text[0] ? position : undefined;
 }
 
 /** A checksum and the key. The checksum covers the scope, or in 0.3.0 the span; the flags seed it. */

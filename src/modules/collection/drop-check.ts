@@ -36,21 +36,19 @@ export class DropCheck {
   }
 
   /** The result of a read of `reader` that has just begun. Rejects with THEMIS_COLLECTION_CHANGED. */
-  async resultOf<T>(
+  resultOf<T>(
     reading: T | Promise<T>,
     reader: CollectionReader,
     options: QueryOptions,
-  ): Promise<T> {
-    const isLeased = reader === this.#db && options.snapshot === undefined;
-    const checking = isLeased ? this.#renewIfDue(options) : this.#checkIn(reader, options);
-    const result = checking === null ? await reading : (await Promise.all([reading, checking]))[0];
-    if (isLeased && clock.monotonicMs() >= this.#leaseEndMs) await this.#renew(options);
-    return result;
-  }
-
-  /** One read renews the lease at its half, beside its own request. */
-  #renewIfDue(options: QueryOptions): Promise<void> | null {
-    return clock.monotonicMs() < this.#renewalMs ? null : this.#renew(options);
+  ): T | Promise<T> {
+    if (reader !== this.#db || options.snapshot !== undefined)
+      return Promise.all([reading, this.#checkIn(reader, options)]).then(([result]) => result);
+    const checked = (result: T) =>
+      clock.monotonicMs() < this.#leaseEndMs ? result : this.#renew(options).then(() => result);
+    // One read renews the lease at its half, beside its own request.
+    if (clock.monotonicMs() >= this.#renewalMs)
+      return Promise.all([reading, this.#renew(options)]).then(([result]) => checked(result));
+    return reading instanceof Promise ? reading.then(checked) : checked(reading);
   }
 
   async #renew({ signal }: QueryOptions): Promise<void> {
