@@ -229,6 +229,7 @@ export const collectionPages: Topic = {
       const inTx = trial.db.transaction(async (tx) => await calls(wrong(tx.in(tasks)))[at]?.());
       await refused(invalid, inTx);
     }
+    await refused(invalid, tasks.watch({ gte: key }).next());
     assert.is(await tasks.count(), 2);
     await tasks.put(task(3, { due: wrong<Date>(true) }));
     assert.equal(ids(await tasks.by('byDue').page({ prefix: ['ada', wrong<Date>(true)] })), [3]);

@@ -515,6 +515,8 @@ export const collections: Topic = {
     const other = await trial.another();
     const old = await db.collection(prefix, { key: ['id'] });
     await old.put({ id: 1 });
+    const watch = trial.own(old.watch({ gte: [1] }));
+    await watch.started();
     await old.get([1]);
     await other.dropCollection(prefix);
     const calls = (to: Omit<typeof old, 'watch'>) => [
@@ -535,6 +537,8 @@ export const collections: Topic = {
       const inTx = db.transaction(async (tx) => await calls(wrong(tx.in(old)))[at]?.());
       await refused(changed, inTx);
     }
+    await refused(changed, watch.next());
+    await refused(changed, old.watch().started());
     await refused(changed, old.get([1], { snapshot: trial.own(db.snapshot()) }));
   },
 

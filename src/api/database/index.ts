@@ -20,6 +20,7 @@ export {
   type SublevelWatchOptions,
   type WatchOptions,
   type WithoutValues,
+  watchCheck,
 } from './open-watch.js';
 export { callInOrder, type KeyedWrite, ofOrderedCall } from './ordered-call.js';
 export { type CallbackPlan, callbackPlan } from './planned-callback.js';

@@ -24,6 +24,8 @@ import { type PutDecoder, Watch } from './watch.js';
 
 /** An internal option of `watch`: a PutDecoder, which replaces the encoding of values. */
 export const putDecoder = Symbol('putDecoder');
+/** An internal option of `watch`: a function that may refuse the start, and each commit. */
+export const watchCheck = Symbol('watchCheck');
 
 type WatchedLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
 
@@ -70,7 +72,10 @@ export interface WatchedDatabase {
 export function openWatch<K, V>(
   level: WatchedLevel<K, V>,
   { opened, open }: WatchedDatabase,
-  options: WatchRange<K> & { readonly [putDecoder]?: PutDecoder<V> },
+  options: WatchRange<K> & {
+    readonly [putDecoder]?: PutDecoder<V>;
+    readonly [watchCheck]?: () => Promise<void>;
+  },
 ): Watch<K, V> {
   checkSignal(options.signal);
   const prefix = bytesOf(level.prefixKey(Buffer.alloc(0), 'buffer'));
@@ -85,24 +90,31 @@ export function openWatch<K, V>(
     isOrdered: Boolean(options.ordered),
     largeBytesMax: hasValues ? limits.watchCommitBytesMax : undefined,
   };
+  const check = options[watchCheck];
   const streamOf = (store: PublicStore) => {
     const stream = store.watches.open(range, since);
-    return boundCheck === undefined ? stream : streamAfter(boundCheck(store), stream);
+    const checking = boundCheck?.(store) ?? check?.();
+    return checking === undefined ? stream : streamAfter(checking, stream);
   };
   const deferred = () => open().then((store) => store && streamOf(store));
   return new Watch<K, V>({
     stream: opened === null ? deferred() : streamOf(opened),
     decodeKey: (key) => keys.decode(key.subarray(prefix.length)) as K,
     decodePut: hasValues ? decodePut : null,
+    check: check && (() => check().catch(throwRefusal)),
     signal: options.signal,
     level,
   });
 }
 
 /** A watch outlasts an outage, so only a refusal ends it, and not a check that could not read. */
+function throwRefusal(error: unknown): void {
+  const refusals = ['THEMIS_CONFIG_INVALID', 'THEMIS_COLLECTION_CHANGED'];
+  if (isThemisError(error) && refusals.includes(error.code)) throw error;
+}
+
 async function streamAfter(checking: Promise<void>, stream: CommitStream): Promise<CommitStream> {
-  await checking.catch((error: unknown) => {
-    if (!isThemisError(error, 'THEMIS_CONFIG_INVALID')) return;
+  await checking.catch(throwRefusal).catch((error: unknown) => {
     stream.close();
     throw error;
   });

@@ -42,6 +42,8 @@ export interface WatchSource<K, V> {
   readonly decodeKey: (key: Buffer) => K;
   /** Null with `values: false`. */
   readonly decodePut: PutDecoder<V> | null;
+  /** Runs before the delivery of each commit. A rejection ends the watch. */
+  readonly check?: (() => Promise<void>) | undefined;
   /** Ends the watch, and makes `next` reject. */
   readonly signal?: AbortSignal | undefined;
   /** Closes the watch with itself, while the watch is attached. */
@@ -143,6 +145,10 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       const commit = await stream.next();
       if (commit === null) return undefined;
       this.#undelivered.push(before);
+      if (this.#source.check !== undefined) {
+        await this.#source.check();
+        if (this.#isClosed) return undefined;
+      }
       const { version, position, changes } = commit;
       return { version, position, changes: changes.map((one) => this.#decoded(one, position)) };
     } catch (error) {
