@@ -29,7 +29,7 @@ import {
   systemNames,
   systemRandom,
 } from '../../runtime/io/index.js';
-import { warnWithoutAddon } from '../../runtime/kernel/index.js';
+import { checkAddon } from '../../runtime/kernel/index.js';
 import { Archiver } from '../../store/backup/index.js';
 import { auditFileName } from '../../store/core/index.js';
 import { announcedNode } from './announce-node.js';
@@ -50,7 +50,7 @@ export async function startWithSockets(
   const directory = pinnedIn(given);
   const auditPath = join(directory, auditFileName);
   const { callFailed = () => undefined } = options;
-  warnWithoutAddon(engine?.kernel);
+  checkAddon(engine?.kernel);
   const machine = nodeMachine(engine?.kernel);
   const files = readingFrom(folder, machine.files);
   const etcd = etcdAddressOf(options.announce ?? '');

@@ -78,7 +78,7 @@ const registry = {
   THEMIS_IO: { retryable: false, status: 'INTERNAL' }, // A system call failed; `cause` has the system's error.
   THEMIS_JOB_UNKNOWN: { retryable: false, status: 'NOT_FOUND' }, // The node has no repair job with this id.
   THEMIS_KERNEL_ARGUMENT: { retryable: false, status: 'INTERNAL' }, // A range outside the buffer, or a wrong type, given to a kernel.
-  THEMIS_KERNEL_UNAVAILABLE: { retryable: false, status: 'INTERNAL' }, // The kernel tier that was forced cannot run here.
+  THEMIS_KERNEL_UNAVAILABLE: { retryable: false, status: 'INTERNAL' }, // The addon or the forced tier cannot run here.
   THEMIS_KEY_NOT_FOUND: { retryable: false, status: 'NOT_FOUND' }, // A command asked for a key that does not exist.
   THEMIS_KEY_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A key longer than keyBytesMax.
   THEMIS_LEASE_HELD: { retryable: true, status: 'ABORTED' }, // Others held the lease, or were ahead in its queue, for all of waitMs.

@@ -17,7 +17,7 @@
  */
 
 export type { LevelCalls } from './addon.js';
-export { warnWithoutAddon } from './addon-warning.js';
+export { checkAddon } from './addon-check.js';
 export { Coder } from './coder.js';
 export type { CodingKernel } from './coding-kernel.js';
 export { isAddonBroken } from './find-addon.js';

@@ -269,7 +269,7 @@ export class VolumeFiles {
 }
 
 /**
- * Compaction deletes the fragments that an index omits, so only a scan may find a used volume empty.
+ * Compaction deletes the fragments that an index omits, so only a scan may find a volume empty.
  * An earlier release's index of an unsealed volume counts only if it lists the first fragment.
  */
 function mayOmitFragments({ end, rows, isSealed, isComplete }: VolumeIndex): boolean {

@@ -16,7 +16,7 @@ setEnvironmentData(code, checked);
  * Warns once in a process. `force` is the option `kernel`: a user who forces a tier of TypeScript
  * has chosen to run without the addon. Throws as `findStoreAddon`.
  */
-export function warnWithoutAddon(force: string | undefined): void {
+export function checkAddon(force: string | undefined): void {
   if (force !== undefined && needsNoAddon(force)) return;
   const { addon, obstacles } = findStoreAddon();
   if (Atomics.exchange(checked, 0, 1) === 1) return;
