@@ -20,7 +20,7 @@ export const erasureBugs: readonly PlantedBug[] = [
   {
     name: 'an erasure trusts the compaction of all keys',
     file: 'src/storage/tables/dead-values.js',
-    find: '(isReplaced || newer > 0)',
+    find: 'isReplaced || newer > 0',
     replace: 'false',
     test: 'test/store/core/erasure.test.js',
     expects: 'values that a compaction has kept for an iterator',

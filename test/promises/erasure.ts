@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
+import { openQueue } from '../../src/modules/queue/index.js';
 import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { lasting, openBy } from './forms.js';
@@ -110,7 +111,123 @@ function setAside({ folder }: Customers, value: Buffer): void {
   }
 }
 
+const day = { ttlMs: 86_400_000 };
+
+/** Each feature that copies a key stores the name, and resolves with the call that deletes it. */
+const keyCopies: Record<string, (db: Themis, name: string) => Promise<() => Promise<unknown>>> = {
+  'the first key of a table': async (db, name) => {
+    await db.put(`\0${name}`, '');
+    return () => db.del(`\0${name}`);
+  },
+  'the bounds of a compaction and of a clear': async (db, name) => {
+    await db.put(`${name}/1`, '');
+    await db.compactRange({ prefix: name });
+    return () => db.clear({ prefix: name });
+  },
+  'a key that never had a value': async (db, name) => () => db.del(name),
+  'a TTL': async (db, name) => {
+    await db.put(name, '', day);
+    return () => db.del(name);
+  },
+  'a TTL that was replaced': async (db, name) => {
+    await db.put(name, '', day);
+    await db.put(name, '');
+    return () => db.del(name);
+  },
+  'a TTL that has just ended': async (db, name) => {
+    await db.put(name, name, day);
+    return async () => {
+      await db.put(name, name, { ttlMs: 1 });
+      await until('it has expired', async () => !(await db.has(name)));
+    };
+  },
+  'a counter': async (db, name) => {
+    await db.increment(name, 1, day);
+    return () => db.del(name);
+  },
+  'a large value': async (db, name) => {
+    await db.put(name, randomBytes(largeBytes), { ...asBytes, ...day });
+    return () => db.del(name);
+  },
+  'a sublevel': async (db, name) => {
+    await db.sublevel(name).put('key', '');
+    return () => db.sublevel(name).clear();
+  },
+  'a snapshot': async (db, name) => {
+    await db.put(name, 'old');
+    const snapshot = db.snapshot();
+    await db.get(name, { snapshot });
+    await db.del(name);
+    return () => snapshot.close();
+  },
+  ...Object.fromEntries(
+    protocols.map((protocol) => [
+      `a transaction by ${protocol}`,
+      async (db: Themis, name: string) => {
+        const change = (write: (tx: Transaction<string, string>, key: string) => unknown) => {
+          const all = async (tx: Transaction<string, string>): Promise<void> => {
+            for (const key of spreadKeys(name)) await write(tx, key);
+          };
+          return db.transaction(all, { protocol });
+        };
+        await change((tx, key) => tx.put(key, ''));
+        return () => change((tx, key) => tx.del(key));
+      },
+    ]),
+  ),
+  'the key and the indexes of a record': async (db, name) => {
+    const indexes = { byName: ['name'], byMail: { fields: ['mail'], unique: true } } as const;
+    const people = await db.collection('people', { key: ['id'], indexes });
+    await people.put({ id: name, name, mail: name }, day);
+    return () => people.del([name]);
+  },
+  'a dropped collection': async (db, name) => {
+    await (await db.collection('dropped', { key: ['id'] })).put({ id: name });
+    const indexed = await db.collection('dropped', { key: ['id'], indexes: { byId: ['id'] } });
+    assert.is((await indexed.by('byId').page({})).records.length, 1);
+    return () => db.dropCollection('dropped');
+  },
+  'the id of a job': async (db, name) => {
+    const queue = openQueue(db, 'jobs');
+    await queue.add(name, { id: name });
+    const stop = new AbortController();
+    return () => queue.work(() => stop.abort(), { signal: stop.signal });
+  },
+  'the name of a lease': async (db, name) => {
+    const lease = await db.lease(name, { ttlMs: 600_000 });
+    return () => lease.release();
+  },
+};
+
 export const erasure: Topic = {
+  'no file has a key that was deleted before the call, whichever feature has copied it': marked(
+    { forms: lasting },
+    async (trial) => {
+      const store = await Customers.open(trial);
+      const { db, folder } = store;
+      await store.putStaying(numbered('{stays}/', 80), 32 * KiB);
+      await db.put('stays', '', day);
+      const copies = [];
+      for (const [feature, create] of Object.entries(keyCopies)) {
+        const name = newMark().toString('hex');
+        copies.push({ feature, marks: [Buffer.from(name)], remove: await create(db, name) });
+      }
+      await db.compactRange();
+      await db.takeSnapshot();
+      for (const { remove } of copies) await remove();
+      const marks = copies.flatMap((copy) => copy.marks);
+      assert.match(filesWith(folder, { marks, blobs: [] }).join(' '), /MANIFEST/);
+
+      await db.compactRange(drop);
+      const hasTraces = filesWith(folder, { marks, blobs: [] }).length > 0;
+      const traces = (hasTraces ? copies : []).flatMap(({ feature, marks }) => {
+        return filesWith(folder, { marks, blobs: [] }).map((path) => `${feature}: ${path}`);
+      });
+      assert.equal(traces, []);
+      await store.assertErased();
+    },
+  ),
+
   'no file has a value that was deleted or replaced before the call': marked(
     { forms: lasting },
     async (trial) => {

@@ -19,7 +19,7 @@ export interface RangeOptions<K = string> extends KeyBounds<K>, KeyOptions {}
 
 export interface CompactOptions<K = string> extends RangeOptions<K> {
   /**
-   * `'drop'` erases all deleted and replaced values from every file of the store, whatever the
+   * `'drop'` erases all deleted keys and old values from every file of the store, whatever the
    * range, or fails with THEMIS_ERASURE_INCOMPLETE. A watch that is behind then fails with
    * THEMIS_REVISION_COMPACTED.
    */

@@ -264,3 +264,5 @@ export const erasureLongWaitMs = 30_000;
 export const erasureStepBytes = 8 * MiB;
 /** Compactions may disturb that task this often in a row. */
 export const erasureReadTriesMax = 20;
+/** Entries of the expiry list that an erasure checks between two batches of writes. */
+export const erasureStepExpiries = 500;

@@ -3,7 +3,7 @@
  * damaged lines are skipped, and after a failed write the next one replaces the file.
  */
 
-import { harmless } from '../base/index.js';
+import { harmless, SerialQueue } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type BackgroundFiles, type Timers, within } from '../io/index.js';
 import { eventLevels, type ThemisEvent } from './event.js';
@@ -24,7 +24,7 @@ export class EventFile {
   #waiting: ThemisEvent[] = [];
   /** The file may be torn, full or incomplete, so the next write replaces it. */
   #isStale = true;
-  #writing: Promise<void> = Promise.resolve();
+  readonly #writes = new SerialQueue();
   #isDue = false;
   #isClosed = false;
 
@@ -49,18 +49,31 @@ export class EventFile {
     });
   }
 
+  /** Removes the keys from the events so far, also in memory. Throws the system's errors. */
+  eraseKeys(): Promise<void> {
+    const { files, log } = this.#deps;
+    return this.#writes.take(() => {
+      log.eraseKeys();
+      this.#waiting = [];
+      // If this write fails, the next one must not append to the old events.
+      this.#isStale = true;
+      return files.replace(this.#path, linesOf(log.all));
+    });
+  }
+
   /** Writes the last events, unless the disk hangs. */
   async close(): Promise<void> {
     this.#unsubscribe();
     this.#isClosed = true;
-    const written = this.#writing.then(() => this.#write());
+    const written = this.#writes.take(() => this.#write());
     await within(this.#deps.timers, limits.eventFileCloseMs, written);
   }
 
   #writeSoon(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    this.#writing = this.#write().then(() => {
+    const written = this.#writes.take(() => this.#write());
+    void written.then(() => {
       this.#deps.timers.after(limits.eventFilePauseMs, () => {
         this.#isDue = false;
         if (this.#waiting.length > 0 && !this.#isClosed) this.#writeSoon();

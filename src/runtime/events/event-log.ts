@@ -11,6 +11,7 @@ import {
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { EventDetails, EventLevel, EventRecorder, ThemisEvent } from './event.js';
+import { withoutKeys } from './event-keys.js';
 
 type EventListener = (event: ThemisEvent) => void;
 
@@ -82,6 +83,10 @@ export class EventLog implements EventRecorder {
   restore(earlier: readonly ThemisEvent[]): void {
     this.#kept = [...earlier, ...this.#kept];
     this.#trim();
+  }
+
+  eraseKeys(): void {
+    this.#kept = this.#kept.map(withoutKeys);
   }
 
   /** Returns a function that unsubscribes. */

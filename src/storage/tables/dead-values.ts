@@ -1,5 +1,6 @@
 /**
- * Finds values in the tables of an open LevelDB that a later write has replaced or deleted.
+ * Finds values in the tables of an open LevelDB that a later write has replaced or deleted, and
+ * the tombstones, which have the deleted keys.
  *
  * A compaction of all keys does not remove every such value. It keeps the versions that a snapshot
  * sees, and leaves a table of the last level alone unless a newer table overlaps it. LevelDB
@@ -19,16 +20,21 @@ export interface DeadValueQuery {
   /** LevelDB's sequence number of the last write that counts. */
   readonly sequence: number;
   readonly from: Uint8Array;
+  readonly findsTombstones: boolean;
   /** A step ends after about this many bytes of keys and values. */
   readonly bytesMax: number;
+}
+
+/** The first key with a dead value, and the bounds of the table that has the value. */
+export interface DeadValue extends Pick<LiveTable, 'first' | 'last'> {
+  readonly key: Uint8Array;
 }
 
 export type DeadValueStep =
   | { readonly kind: 'end' }
   /** No key below `next` has a dead value. */
   | { readonly kind: 'more'; readonly next: Uint8Array }
-  /** The first key with a dead value, and the bounds of the table that has the value. */
-  | ({ readonly kind: 'found'; readonly key: Uint8Array } & Pick<LiveTable, 'first' | 'last'>)
+  | ({ readonly kind: 'found' } & DeadValue)
   /** A compaction has replaced a file during the step. */
   | { readonly kind: 'changed' };
 
@@ -49,7 +55,7 @@ export function findDeadValue(query: DeadValueQuery, files: FolderFiles): DeadVa
  * run any older value is dead: a compaction may have dropped the deletion between two values.
  */
 function search(runs: readonly RunCursor[], query: DeadValueQuery): DeadValueStep {
-  const { from, sequence, bytesMax } = query;
+  const { from, sequence, bytesMax, findsTombstones } = query;
   const heads = runs.map((run) => run.seek(from));
   for (let bytes = 0; ; ) {
     const key = lowestKey(heads);
@@ -60,7 +66,8 @@ function search(runs: readonly RunCursor[], query: DeadValueQuery): DeadValueSte
       let entry = heads[at];
       for (let newer = 0; entry !== undefined && compareKeys(entry.key, key) === 0; newer++) {
         const isOld = entry.sequence <= sequence;
-        if (isOld && !entry.isDeletion && (isReplaced || newer > 0)) return found(key, run.table);
+        const isDead = entry.isDeletion ? findsTombstones : isReplaced || newer > 0;
+        if (isOld && isDead) return found(key, run.table);
         isReplaced ||= isOld;
         bytes += key.length + entry.value.length;
         entry = run.next();

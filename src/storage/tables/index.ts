@@ -4,7 +4,7 @@
  */
 
 export { watchBorders } from './classic-order.js';
-export { findDeadValue } from './dead-values.js';
+export { type DeadValue, findDeadValue } from './dead-values.js';
 export { levelFault } from './level-fault.js';
 export { auditLevelDb } from './leveldb-audit.js';
 export {

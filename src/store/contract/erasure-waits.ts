@@ -8,6 +8,7 @@ const waitsMs = {
   transaction: limits.erasureShortWaitMs,
   node: limits.erasureShortWaitMs,
   replica: limits.erasureLongWaitMs,
+  expiry: limits.erasureLongWaitMs,
   log: limits.erasureLongWaitMs,
 } as const;
 

@@ -60,7 +60,7 @@ export function requireErased(obstacles: readonly Obstacle[]): void {
   const lines = [...new Set(obstacles.map(lineOf))];
   const more = lines.length > listedMax ? [`There are ${lines.length - listedMax} more.`] : [];
   const message = [
-    'Files of the store may still have deleted or replaced values.',
+    'Files of the store may still have deleted keys or old values.',
     ...lines.slice(0, listedMax),
     ...more,
     'Then drop the history again.',

@@ -45,7 +45,8 @@ const retryMs = 10_000;
 /** Longest timer, because the wall clock may be adjusted while it waits. */
 const timerMsMax = 60_000;
 
-type SweepExtent = 'share' | 'all';
+/** `urgent` is like `all`, but does not rest between its rounds. */
+type SweepExtent = 'share' | 'all' | 'urgent';
 
 /** Invariants: one sweep runs at a time; there is one timer at most, and none after `stop`. */
 export class ExpirySweeper {
@@ -90,6 +91,13 @@ export class ExpirySweeper {
     const swept = Promise.resolve(this.#sweeping).then(() => this.#sweep('share'));
     await within(timers, limits.closeSweepMs, swept);
     this.stop();
+  }
+
+  /** Deletes the values that are due, at full speed. Does nothing while stopped. Never rejects. */
+  async drain(): Promise<void> {
+    this.#pass?.end();
+    await this.#sweeping;
+    if (this.#isRunning) await this.#sweep('urgent');
   }
 
   /** A running round writes nothing after this. */
@@ -137,11 +145,11 @@ export class ExpirySweeper {
     let count = sweepKeysMax;
     const { background, isOnCallerTime } = this.#deps;
     if (extent === 'all' && !isOnCallerTime) this.#pass = background.begin('expiry');
-    while (this.#isRunning && (extent === 'all' || (this.#share ?? 0) > 0)) {
+    while (this.#isRunning && (extent !== 'share' || (this.#share ?? 0) > 0)) {
       if (this.#pass !== null) await this.#pass.next();
       if (!this.#isRunning) return;
       // A share looks for the values of earlier programs, and need not wait for the state.
-      if (extent === 'all') await this.#deps.whenApplied();
+      if (extent !== 'share') await this.#deps.whenApplied();
       const earliest: readonly Expiry[] = await this.#deps.earliest(count, last);
       const nowMs = this.#wall.nowMs();
       const due = firstRound(earliest.filter(({ expiresMs }) => expiresMs <= nowMs));
@@ -154,7 +162,7 @@ export class ExpirySweeper {
       if (next !== undefined && next.expiresMs > nowMs) this.#wakeAfter(next.expiresMs - nowMs);
       if (due.length === 0 || (next !== undefined && next.expiresMs > nowMs)) break;
     }
-    if (extent === 'all') this.#share = null;
+    if (extent !== 'share') this.#share = null;
   }
 }
 

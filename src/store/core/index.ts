@@ -29,6 +29,7 @@ export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
 export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.js';
 export { eraseDevices, formerDevices, visitFragments } from './erasure/device-erasure.js';
+export { eraseExpired } from './erasure/expiry-erasure.js';
 export { eraseLog } from './erasure/log-erasure.js';
 export { eraseState, lostKeys } from './erasure/state-erasure.js';
 export {

@@ -1,4 +1,4 @@
-/** An erasure finds the values that LevelDB's compaction leaves, with and without the addon. */
+/** An erasure finds the keys and values that LevelDB's compaction leaves, with and without the addon. */
 // own process: it sets the size of tables
 import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { test } from 'uvu';
@@ -6,9 +6,11 @@ import * as assert from 'uvu/assert';
 import { open, type Themis, type ThemisError } from '../../../src/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
 import { identityName } from '../../../src/storage/device/device-identity.js';
-import { testKernel } from '../../fixtures/addon.js';
+import { sweepKeysMax } from '../../../src/store/core/expiry-sweeper.js';
+import { testAddon, testKernel } from '../../fixtures/addon.js';
 import { filesWith, markedValue, newMark } from '../../fixtures/stored-bytes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { withClock } from '../../fixtures/thread-clock.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 
 const drop = { history: 'drop' } as const;
@@ -65,6 +67,87 @@ for (const kernel of [undefined, 'portable'] as const) {
     await again.close();
   });
 }
+
+const keysIn = (folder: string, name: string) => {
+  return filesWith(folder, { marks: [Buffer.from(name)], blobs: [] });
+};
+
+/** Each leaves the deleted key in a file that a compaction of all keys does not rewrite. */
+const keptKeys: Record<string, (folder: string, name: string) => Promise<void>> = {
+  'a tombstone that a compaction has kept for an iterator': async (folder, name) => {
+    useTinyTables();
+    const db = await open<string, Buffer>(folder, { valueEncoding: 'buffer' });
+    await fill(db, () => markedValue(newMark(), KiB, 'random'));
+    await db.compactRange();
+    const iterator = db.iterator();
+    await iterator.nextv(1);
+    await db.del(`key-0300${name}`);
+    await db.compactRange();
+    await db.close();
+  },
+  'tables whose order is not verified': async (folder, name) => {
+    const db = await open(folder, { kernel: 'portable' });
+    await db.put(name, '');
+    await db.compactRange();
+    await db.del(name);
+    await db.close();
+  },
+  "LevelDB's own log of an earlier open": async (folder, name) => {
+    const db = await open(folder, { kernel: 'portable' });
+    await db.put(name, '');
+    await db.compactRange({ prefix: name });
+    await db.del(name);
+    await db.close();
+  },
+};
+
+for (const [where, leave] of Object.entries(keptKeys)) {
+  testAddon(`a deleted key in ${where}`, async () => {
+    const [folder, name] = [temporaryFolder(), newMark().toString('hex')];
+    await leave(folder, name);
+    assert.not.equal(keysIn(folder, name), []);
+    const db = await open(folder);
+    await db.compactRange(drop);
+    assert.equal(keysIn(folder, name), []);
+    await db.close();
+  });
+}
+
+testAddon('the bounds of a compaction reach no file', async () => {
+  const [{ db, folder, leaving }, name] = [await opened(), newMark().toString('hex')];
+  await fill(db, leaving);
+  await db.compactRange({ prefix: `key-0300${name}` });
+  assert.equal(keysIn(folder, name), []);
+  await db.close();
+});
+
+test('values that expired while the store was closed, and none with time left', async () => {
+  const { db, folder, traces, leaving } = await opened();
+  const count = 2 * sweepKeysMax + 1;
+  const puts = (prefix: string, value: Buffer) => {
+    return Array.from(
+      { length: count },
+      (_, at) => ({ type: 'put', key: prefix + at, value }) as const,
+    );
+  };
+  const dayMs = 86_400_000;
+  await db.batch(puts('stays', Buffer.from('1')), { ttlMs: 3 * dayMs });
+  await db.batch(puts('leaves', leaving(32)), { ttlMs: dayMs });
+  await db.close();
+  const clock = { offsetMs: 2 * dayMs };
+  await withClock(clock, async () => {
+    await db.open();
+    await db.compactRange(drop);
+    assert.equal([...traces(), ...keysIn(folder, 'leaves')], []);
+    assert.is((await db.keys().all()).length, count);
+    await db.close();
+    clock.offsetMs = 4 * dayMs;
+    await db.open();
+    await db.compactRange(drop);
+    assert.equal(keysIn(folder, 'stays'), []);
+    await db.close();
+  });
+});
 
 test('an iterator that holds replaced tables is reported', async () => {
   const { db, traces, leaving } = await opened();

@@ -2,6 +2,7 @@
 
 import type { Introduction } from '../../../protocols/metadata/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import type { EventFile } from '../../../runtime/events/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import type { NodeOptions, NodePhase } from '../node.js';
 import type { NodeData, NodeEnvironment } from '../node-links.js';
@@ -17,6 +18,8 @@ export interface NodeContext {
   readonly gossip: Gossip;
   readonly comparisons: { readonly findings: readonly string[] };
   readonly gate: { readonly whyClosed: string | null };
+  /** Null for an embedded node, whose events are in memory only. */
+  readonly eventFile: EventFile | null;
   readonly address: string;
   readonly phase: NodePhase;
   /** Why the node does not serve, as a clause. */

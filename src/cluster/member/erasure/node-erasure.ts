@@ -1,10 +1,12 @@
 /**
  * The steps of an erasure at one node. router/erase-nodes.ts calls each step at all nodes.
  *
- *   begin     checks that the node serves, and waits until it has only replicas that belong here
+ *   begin     checks that the node serves, waits until it has only replicas that belong here,
+ *             and purges the expiry lists of its leaders
  *   states    each replica catches up, erases its state and replaces its snapshots
  *   archive   the archive's writer ships the log; the node lists the large values that it uses
- *   files     deletes the log, what repairs have set aside, and unreferenced fragments
+ *   files     deletes the log, what repairs have set aside, unreferenced fragments, and the
+ *             keys in events
  *   confirm   checks that no replica has got a state from a node that was not erased yet
  *
  * Every step may be repeated, and a crash in any step loses no data: a file is deleted only after
@@ -12,7 +14,14 @@
  */
 
 import { groupOf, type Topology } from '../../../protocols/metadata/index.js';
-import { isLeaderLost, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
+import {
+  harmless,
+  isLeaderLost,
+  isThemisError,
+  messageOf,
+  must,
+  SerialQueue,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import type {
@@ -76,7 +85,10 @@ export class NodeErasure {
   /** The caller takes an error for a node that is down, so a node that serves returns a cause. */
   async #step(request: ErasureRequest, engine: NodeEngine): Promise<Obstacle[]> {
     try {
-      if (request.step === 'begin') return await this.#awaitRemovals(engine);
+      if (request.step === 'begin') {
+        await purgeLeaders(engine.node);
+        return await this.#awaitRemovals(engine);
+      }
       return await this.#steps.take(() => this.#run(request, engine.node));
     } catch (error) {
       if (!isThemisError(error) || this.#node.readyEngine === null) throw error;
@@ -165,7 +177,16 @@ export class NodeErasure {
     const inLost = await this.#eraseLost(storage);
     // `lost/` has a former device too, for which `inLost` has the advice.
     const inFormer = inLost.length > 0 ? [] : await largeValues.fragments.formerDevices();
-    return [inLog ?? [], inFragments, inLost, inFormer].flat();
+    return [inLog ?? [], inFragments, inLost, inFormer, await this.#eraseEvents()].flat();
+  }
+
+  async #eraseEvents(): Promise<Obstacle[]> {
+    try {
+      await this.#node.eventFile?.eraseKeys();
+      return [];
+    } catch (error) {
+      return [{ cause: 'log', why: `The file of events cannot be rewritten: ${messageOf(error)}` }];
+    }
   }
 
   /** The files from before a rejoin may have fragments that no other node has. */
@@ -184,6 +205,13 @@ export class NodeErasure {
 
   get #leaders(): readonly ShardLeader[] {
     return this.#node.store().leaders;
+  }
+}
+
+/** A leader logs the key of each due entry, which could reach a replica that is erased already. */
+async function purgeLeaders({ hosts }: ClusterNode): Promise<void> {
+  for (const { replica } of hosts.filter(({ isServing }) => isServing)) {
+    await replica?.state.client.purgeExpiries().catch(harmless('the step `states` reports it'));
   }
 }
 

@@ -99,8 +99,8 @@ export class NodeProcess implements RunningNode, NodeContext {
   readonly comparisons: ReplicaComparisons;
   readonly erasure: NodeErasure = new NodeErasure(this);
   readonly gate: ArchiveGate = new ArchiveGate(this);
+  readonly eventFile: EventFile | null;
   readonly #folder: NodeFolder;
-  readonly #eventFile: EventFile | null;
   readonly #journals = new KnownJournals();
   /** Changes the directory while this node leads the metadata shard. */
   readonly #directory: DirectoryLeader;
@@ -134,7 +134,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     this.options = options;
     this.zone = zone;
     this.#folder = folder;
-    this.#eventFile = eventFile;
+    this.eventFile = eventFile;
     this.record = new MembershipRecord(membership, (next) => folder.write(next));
     this.record.changed = () => this.#onMembership();
     this.gossip = new Gossip({
@@ -579,7 +579,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     this.#store?.close().then(disconnect, disconnect);
     const ended = await Promise.allSettled([this.#stopEngine(), links.close()]);
     await this.record.settled();
-    await this.#eventFile?.close();
+    await this.eventFile?.close();
     ended.push(...(await Promise.allSettled([this.#folder.close()])));
     this.#ready.reject(why ?? new ThemisError('THEMIS_CLOSED', 'The node was stopped.'));
     const failure = ended.find((result) => result.status === 'rejected');

@@ -5,7 +5,7 @@ import { must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type KeyValueStore, pagesOf, toStoredKey } from '../../../storage/state/index.js';
 import type { ErasureWaits, Obstacle } from '../../../store/contract/index.js';
-import { eraseState, lostKeys } from '../../../store/core/index.js';
+import { eraseExpired, eraseState, lostKeys } from '../../../store/core/index.js';
 import type { ReplicaHost } from './replica-host.js';
 
 export const unreadyReplica: Obstacle = {
@@ -39,6 +39,13 @@ export async function eraseReplica(
   // The record of a transaction has its values until every shard has applied them.
   const records = await waits.untilGone('transaction', () => recordsIn(state.store));
   const obstacles = records.length === 0 ? [] : [unfinishedTransaction];
+  const inExpiries = await eraseExpired({
+    backend,
+    state,
+    expiries: replica.store.expiries,
+    waits,
+  });
+  if (inExpiries !== null) obstacles.push(inExpiries);
   const version = replica.log.committedIndex;
   const inState = await eraseState({ backend, state, checkpoint, waits }, version);
   if (inState !== null) obstacles.push(inState);

@@ -42,7 +42,7 @@ import {
 import type { LiveSnapshots } from '../records/live-snapshots.js';
 import { isWriteReceipt } from '../records/reserved-keys.js';
 import { readDoubts, wholeFrom } from '../records/state-doubts.js';
-import { expiryKey, metaKey, toStoredKey } from '../records/state-key.js';
+import { type Expiry, expiryKey, metaKey, toStoredKey } from '../records/state-key.js';
 import {
   currentHeaderBytes,
   doubtedStateFormat,
@@ -56,7 +56,7 @@ import {
 import { BlobReference, blobOf } from '../records/stored-value.js';
 import { HistoryWriter } from './applier-history.js';
 import { BlobRegistry } from './blob-registry.js';
-import { resolveExpiries } from './expiry-list.js';
+import { removeStaleExpiries, resolveExpiries } from './expiry-list.js';
 import { OperationGroup } from './operation-group.js';
 
 export interface ApplierDeps {
@@ -243,6 +243,13 @@ export class Applier {
     const more = await this.#history.prune();
     this.#reportUnreferenced();
     return more;
+  }
+
+  /** See `removeStaleExpiries`. Must not be called during a flush, which could revive an entry. */
+  async purgeExpiries(after: Expiry | null): Promise<Expiry | null> {
+    await this.#written;
+    assert(!this.#other.writing, 'the expiry list is purged only between batches');
+    return removeStaleExpiries(this.#store, this.#kernel, after);
   }
 
   async #write(gathering: ApplyBuffer, before: Promise<void>, sync: boolean): Promise<void> {

@@ -1,7 +1,8 @@
 /**
  * The expiry index: one key (FF 't') for each value that was put with a time, in order of time,
  * written in the same batch as the value. A value that is replaced earlier leaves its key there
- * until it is due, so the value is checked before it is deleted.
+ * until it is due, so the value is checked before it is deleted. An erasure removes such *stale*
+ * entries earlier, at each replica by itself: they change no read.
  *
  * The leader reads the due keys and proposes `expire` commands. Every replica applies them alike: a
  * value that still has that expiry is deleted as by a user, and the key leaves the list.
@@ -9,6 +10,7 @@
  * For watches, the leader also logs which of them take effect. Those come first, after a header: an
  * `expire` of `lapsedKey` whose time is their count plus 1. Applying the header changes nothing.
  */
+import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
 import {
@@ -67,6 +69,23 @@ export async function haveExpiries(
     checkCurrent(kernel, key, record);
     return currentExpiry(record) === expiresMs;
   });
+}
+
+/** Deletes the stale entries of a page. Resolves with its last entry, or null after the last page. */
+export async function removeStaleExpiries(
+  store: KeyValueStore,
+  kernel: Kernel,
+  after: Expiry | null,
+): Promise<Expiry | null> {
+  const page = await earliestExpiries(store, limits.erasureStepExpiries, after);
+  const areCurrent = await haveExpiries(store, kernel, page);
+  const stale = page.filter((_, at) => !areCurrent[at]);
+  if (stale.length > 0) {
+    const batch = store.batch();
+    for (const { key, expiresMs } of stale) batch.delete(expiryKey(expiresMs, key));
+    await store.write(batch, { sync: false });
+  }
+  return page.length < limits.erasureStepExpiries ? null : (page.at(-1) ?? null);
 }
 
 export function lapsedHeader(count: number): Expiry {

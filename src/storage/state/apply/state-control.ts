@@ -15,11 +15,13 @@ const words = {
   applied: 48,
   signal: 64,
   syncWanted: 80,
+  purgeWanted: 81,
   syncDone: 96,
   stop: 112,
   failed: 128,
   pruned: 129,
   stalled: 130,
+  purgeDone: 131,
 } as const;
 const longs = { appliedIndex: 72, syncedIndex: 80 } as const;
 const controlBytes = 88 * 8;
@@ -65,6 +67,16 @@ export class StateControl {
   /** The number of the last request that is done; `syncedIndex` is the durable index. */
   get syncDone(): number {
     return Atomics.load(this.words, words.syncDone);
+  }
+
+  /** Asks for a pass that removes the stale entries of the expiry list; see `purgeDone`. */
+  requestPurge(): number {
+    return (Atomics.add(this.words, words.purgeWanted, 1) + 1) | 0;
+  }
+
+  /** The number of the last request before the start of the last complete pass. */
+  get purgeDone(): number {
+    return Atomics.load(this.words, words.purgeDone);
   }
 
   /** Ends the state thread once all committed records are applied. */
@@ -137,6 +149,10 @@ export class StateControl {
     return Atomics.load(this.words, words.syncWanted);
   }
 
+  get purgeWanted(): number {
+    return Atomics.load(this.words, words.purgeWanted);
+  }
+
   get stopWanted(): boolean {
     return Atomics.load(this.words, words.stop) !== 0;
   }
@@ -149,6 +165,10 @@ export class StateControl {
 
   publishPruned(released: number): void {
     Atomics.store(this.words, words.pruned, released);
+  }
+
+  publishPurged(request: number): void {
+    Atomics.store(this.words, words.purgeDone, request);
   }
 
   publishSynced(request: number, index: number): void {

@@ -6,11 +6,12 @@
  *   main loop      appliedPosition, appliedIndex: free the ring, release pending entries
  *
  * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
- * Steps of pruning alternate with them.
+ * Steps that prune the history or purge the expiry list alternate with them.
  */
 import { assert, defect, harmless, ThemisError } from '../../../runtime/base/index.js';
 import { type RingReader, unitsBetween } from '../../wal/index.js';
 import type { LiveSnapshots } from '../records/live-snapshots.js';
+import type { Expiry } from '../records/state-key.js';
 import type { Applier } from './applier.js';
 import type { LogReplay } from './log-replay.js';
 import type { StateControl } from './state-control.js';
@@ -39,6 +40,8 @@ export class StateLoop {
   #replay: LogReplay | null;
   #prunedAt: number;
   #pruning = false;
+  /** The running pass over the expiry list. */
+  #purging: { readonly request: number; readonly after: Expiry } | null = null;
 
   constructor(deps: StateLoopDeps) {
     this.#deps = deps;
@@ -66,9 +69,9 @@ export class StateLoop {
     }
   }
 
-  /** Whether more turns are needed without a new commit: replay and pruning take one per step. */
+  /** Whether more turns are needed without a new commit: each takes one step of long work. */
   get hasMoreSteps(): boolean {
-    return this.#replay !== null || this.#pruneWanted();
+    return this.#replay !== null || this.#pruneWanted() || this.#purgeWanted();
   }
 
   /** Does the pending work; false when the loop is to end. */
@@ -88,6 +91,7 @@ export class StateLoop {
     await this.#applyCommitted();
     if (syncWanted !== control.syncDone) await this.#sync(syncWanted);
     await this.#prune();
+    if (this.#purgeWanted()) await this.#purge();
     return !stopping;
   }
 
@@ -109,7 +113,7 @@ export class StateLoop {
       if (!applier.hasGathered) break;
       await this.#flush();
       // Writers that outrun the state never leave the ring empty, and must not starve other work.
-      const isOtherWork = control.syncWanted !== control.syncDone || this.#pruneWanted();
+      const isOtherWork = control.syncWanted !== control.syncDone || this.hasMoreSteps;
       if (isOtherWork && unitsBetween(start, this.#position) >= dueUnits) break;
     }
     await this.#land();
@@ -180,6 +184,19 @@ export class StateLoop {
     const { liveSnapshots } = this.#deps;
     if (liveSnapshots.historyRecords === 0) return false;
     return this.#pruning || liveSnapshots.released !== this.#prunedAt;
+  }
+
+  async #purge(): Promise<void> {
+    const { applier, control } = this.#deps;
+    const request = this.#purging?.request ?? control.purgeWanted;
+    const after = await applier.purgeExpiries(this.#purging?.after ?? null);
+    this.#purging = after === null ? null : { request, after };
+    if (after === null) control.publishPurged(request);
+  }
+
+  #purgeWanted(): boolean {
+    const { control } = this.#deps;
+    return control.purgeWanted !== control.purgeDone;
   }
 
   #hasWork(): boolean {

@@ -1,10 +1,13 @@
 /**
- * Removes from one state the values that were deleted or replaced up to a version.
+ * Removes from one state the keys and values that were deleted or replaced up to a version.
  *
  *   1  history   waits for the readers of older versions, and for the pruning of their values
  *   2  compact   compacts all keys
- *   3  verify    reads the tables, and rewrites each one that still has a dead value
+ *   3  verify    reads the tables, and rewrites each one that still has a dead value or tombstone
  *   4  release   waits until LevelDB has deleted the replaced files, which an iterator may hold
+ *   5  renew     replaces the MANIFEST, which has the first and last key of each former table
+ *
+ * Without the addon, tombstones and the MANIFEST stay: classic-level has no calls to remove them.
  *
  * Writes and reads go on meanwhile. The caller then replaces the snapshots, which share tables with
  * the state or are copies of older ones.
@@ -13,6 +16,7 @@
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { quotedKey } from '../../../storage/blob/index.js';
+import type { DeadValue } from '../../../storage/tables/index.js';
 import type { ErasureWaits, Obstacle } from '../../contract/index.js';
 import type { Backend } from '../backend/backend.js';
 import type { OpenState } from '../backend/open-state.js';
@@ -84,13 +88,25 @@ class StateErasure {
 
   async #eraseTables(): Promise<Obstacle | null> {
     await this.#flush();
+    await this.#verifyOrder();
     const { lastSequence, lastLevel } = await this.#describe();
     // LevelDB compacts down to the level that was the last at the call, and may add one meanwhile.
     for (let [before, level] = [-1, lastLevel]; level > before; ) {
       await this.#compact(firstKey, lastKey);
       [before, level] = [level, (await this.#describe()).lastLevel];
     }
-    return (await this.#removeDeadValues(lastSequence)) ?? this.#releaseFiles();
+    const obstacle = (await this.#removeDeadValues(lastSequence)) ?? (await this.#releaseFiles());
+    if (obstacle === null) await this.#deps.state.store.tables?.renewManifest();
+    return obstacle;
+  }
+
+  /** A compaction keeps the tombstone of a key until the order of its versions is verified. */
+  async #verifyOrder(): Promise<void> {
+    const { store } = this.#deps.state;
+    for (let isVerified = false; !isVerified; ) {
+      const step = await this.#reportingDamage(store.tables?.checkOrder(limits.orderStepBytes));
+      isVerified = step?.endsPass ?? true;
+    }
   }
 
   async #removeDeadValues(sequence: number): Promise<Obstacle | null> {
@@ -117,21 +133,37 @@ class StateErasure {
   }
 
   #search(sequence: number, from: Uint8Array, bytesMax: number) {
-    const query = { ...this.#target, sequence, from, bytesMax };
-    const { backend, checkpoint, state } = this.#deps;
+    const { backend, state } = this.#deps;
+    const findsTombstones = state.store.tables !== undefined;
+    const query = { ...this.#target, sequence, from, bytesMax, findsTombstones };
     return this.#settled(async () => {
-      const step = await backend.compute('find-dead-value', query).catch((error: unknown) => {
-        // No read or compaction may ever meet this table, so its repair begins here.
-        const isInUse = state.path === query.statePath;
-        if (isInUse && isThemisError(error, 'THEMIS_STATE_CORRUPT')) checkpoint.reportDamage(error);
-        throw error;
-      });
+      const step = await this.#reportingDamage(backend.compute('find-dead-value', query));
       return step.kind === 'changed' ? null : step;
     });
   }
 
-  async #rewrite({ first, last }: { first: Uint8Array; last: Uint8Array }): Promise<boolean> {
-    const { backend, checkpoint } = this.#deps;
+  /** No read or compaction may ever meet a damaged table, so its repair begins here. */
+  async #reportingDamage<T>(read: T): Promise<Awaited<T>> {
+    const { checkpoint, state } = this.#deps;
+    const { path } = state;
+    try {
+      return await read;
+    } catch (error) {
+      const isInUse = state.path === path;
+      if (isInUse && isThemisError(error, 'THEMIS_STATE_CORRUPT')) checkpoint.reportDamage(error);
+      throw error;
+    }
+  }
+
+  /** False for a table that cannot be rewritten. */
+  async #rewrite({ key, first, last }: DeadValue): Promise<boolean> {
+    const { backend, checkpoint, state } = this.#deps;
+    const { tables } = state.store;
+    if (!checkpoint.mayCompact) throw noCompaction();
+    if (tables !== undefined) {
+      await this.#reportingDamage(tables.rewrite(key));
+      return true;
+    }
     // A replica does not close its state while a task runs alone.
     const isOverlapped = await checkpoint.alone(() => {
       if (!checkpoint.mayCompact) throw noCompaction();

@@ -42,9 +42,7 @@ export const erasureTasks = {
 
   /** The folders from which a state has moved. Each stays until its last reader has closed. */
   'list-former-states': ({ directory, statePath }: InState, { fileSystem }: StateReadDeps) =>
-    pathsIn(fileSystem, directory, (name) => /^state(\.\d+)?$/.test(name)).filter(
-      (path) => path !== statePath,
-    ),
+    pathsIn(fileSystem, directory, isState).filter((path) => path !== statePath),
 
   /** The copies of a replica that are being sent or received. */
   'list-copies': (owner: InFolder, { fileSystem }: StateReadDeps) => [
@@ -64,6 +62,10 @@ export const erasureTasks = {
     if (stores.exists(broken)) stores.remove(broken);
     removeAll(fileSystem, directory, (name) => name === 'aside');
     removeAll(fileSystem, `${directory}/log`, isSuperseded);
+    // LevelDB's log of the last open: up to 0.5.0 it has the bounds of compactions.
+    for (const state of pathsIn(fileSystem, directory, isState)) {
+      removeAll(fileSystem, state, (name) => name === 'LOG.old');
+    }
     const hasData = (name: string) => /^(log|snapshots|state(\.\d+)?)$/.test(name);
     const folders = [
       ...pathsIn(fileSystem, directory, hasData),
@@ -82,8 +84,8 @@ export const erasureTasks = {
 };
 
 /**
- * Makes the next compaction rewrite a table, by deleting a key within its bounds. No caller can
- * have written that key, so the deletion changes no read. False for a table of one key.
+ * Makes classic-level's next compaction rewrite a table, by deleting a key within its bounds. No
+ * caller can have written that key, so the deletion changes no read. False for a table of one key.
  */
 async function overlapTable(
   { statePath, first, last }: InState & Pick<LiveTable, 'first' | 'last'>,
@@ -98,6 +100,10 @@ async function overlapTable(
     return store.write(batch, { sync: false });
   });
   return true;
+}
+
+function isState(name: string): boolean {
+  return /^state(\.\d+)?$/.test(name);
 }
 
 function pathsIn(fileSystem: FileSystem, folder: string, isWanted = (_name: string) => true) {

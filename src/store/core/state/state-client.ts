@@ -257,6 +257,14 @@ export class StateClient {
     }
   }
 
+  /** Removes from the expiry list the keys whose values were deleted or replaced so far. */
+  async purgeExpiries(): Promise<void> {
+    // The pass must not begin before the committed records are applied.
+    await this.sync();
+    const request = this.#control.requestPurge();
+    while (((this.#control.purgeDone - request) | 0) < 0) await this.sync();
+  }
+
   /** Before a close: ends all waits for disk space. */
   async stopWaiting(): Promise<void> {
     this.#isClosing = true;
