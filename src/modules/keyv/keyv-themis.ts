@@ -23,6 +23,7 @@ export class KeyvThemis extends EventEmitter {
   /** The listeners of `error` when the namespace was last set. Each Keyv adds one. */
   #listeners = 0;
   #isKeyv6 = false;
+  #isShared = false;
 
   /** `name` is that of the sublevel. Default `keyv`. */
   constructor(db: AnyDatabase, options?: { readonly name?: string | undefined }) {
@@ -37,14 +38,16 @@ export class KeyvThemis extends EventEmitter {
     return this.#namespace;
   }
 
-  /** Throws THEMIS_CONFIG_INVALID for a second Keyv, which would move the first into its namespace. */
+  /**
+   * A second Keyv moves the first into its namespace. Keyv 6 is refused here. The test suite of
+   * Keyv 5 does that on purpose, so only the calls that may be those of the first Keyv are refused.
+   */
   set namespace(namespace: string | undefined) {
     const listeners = this.listenerCount('error');
     const isOtherKeyv = this.#listeners > 0 && listeners > this.#listeners;
     if (isOtherKeyv && namespace !== this.#namespace) {
-      throw invalid(
-        'A Keyv with another namespace uses this adapter; give each Keyv a new KeyvThemis.',
-      );
+      if (this.#isKeyv6) throw sharedAdapter();
+      this.#isShared = true;
     }
     this.#namespace = namespace;
     this.#listeners = listeners;
@@ -103,6 +106,7 @@ export class KeyvThemis extends EventEmitter {
   }
 
   clear(): Promise<void> {
+    if (this.#isShared) return Promise.reject(sharedAdapter());
     return this.#entries.clear({ prefix: [this.namespace ?? ''] });
   }
 
@@ -114,5 +118,13 @@ export class KeyvThemis extends EventEmitter {
     }
   }
 
-  readonly #keyOf = (key: string): EntryKey => [this.namespace ?? '', key];
+  readonly #keyOf = (key: string): EntryKey => {
+    // Keyv 5 begins each key with its namespace.
+    if (this.#isShared && !key.startsWith(`${this.namespace}:`)) throw sharedAdapter();
+    return [this.namespace ?? '', key];
+  };
+}
+
+function sharedAdapter(): Error {
+  return invalid('Keyvs of two namespaces use this adapter; give each Keyv a new KeyvThemis.');
 }
