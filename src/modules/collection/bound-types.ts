@@ -1,5 +1,5 @@
 /**
- * Applies the rule for the types of bounds (api/level/bound-types.ts) to the fields of a collection.
+ * Applies the rule for the types of bounds (api/level/bound-types.ts) to a collection's fields.
  * A Standard Schema does not reveal its types, so here, too, the stored keys decide. They are read
  * once for each field and type.
  */

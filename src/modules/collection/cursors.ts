@@ -1,6 +1,6 @@
 /**
- * The cursors of pages. A cursor goes to a browser, and its key may be that of a record that a filter
- * has rejected. So it is sealed: base64url of the encrypted flags and key of its position.
+ * The cursors of pages. A cursor goes to a browser, and its key may be that of a record that a
+ * filter has rejected. So it is sealed: base64url of the encrypted flags and key of its position.
  *
  * The seal covers the query's direction and scope: its index, `prefix` and `startsWith`. The other
  * bounds may move between two pages.
