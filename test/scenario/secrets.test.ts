@@ -45,6 +45,7 @@ test('no call repeats a secret, or makes it the name of a folder', async () => {
       [pem, secret.repeat(9), secret.repeat(99)],
       (archiveKeyFile) => open(directory, { archive: `${folder}/a`, archiveKeyFile }),
     ],
+    [[secret], (text) => db.put('k', text).then(() => db.get('k', { valueEncoding: 'json' }))],
     [urls, (url) => db.backup(url)],
     [urls, (url) => db.collection('c', { key: url as never })],
     [urls, (url) => restore(url, directory)],

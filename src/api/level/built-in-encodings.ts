@@ -143,7 +143,7 @@ const builtIn: ReadonlyMap<unknown, BuiltInEncoding> = new Map(
       name: 'json+buffer',
       format: 'buffer',
       encode: encodeJson,
-      decode: (bytes) => JSON.parse(bytes.toString()),
+      decode: (bytes) => parsedJson(bytes.toString()),
       spanOf: jsonStringsFrom,
     },
     tuple: {
@@ -245,4 +245,13 @@ export function withStrictDefaults<T extends LevelEncodings>(parent: EncodingLev
     Object.assign(own, { [option]: strictUtf8 });
   }
   return own;
+}
+
+/** V8's error quotes the text, which may be a stored secret. */
+function parsedJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new SyntaxError('The text is not valid JSON');
+  }
 }
