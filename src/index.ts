@@ -39,6 +39,7 @@ export {
   type ValueEntry,
   type Watch,
   type WatchOptions,
+  type WithoutValues,
   type WriteEncodings,
 } from './api/database/index.js';
 export type {

@@ -53,7 +53,8 @@ test(name, async () => {
     for (let n = 1_001; n < 1_020; n++) assert.is(await put(db, n), 'ok', `${n}`);
     for (let n = 0; n < last; n += 4) assert.is(await db.get(`key ${n}`), value(n));
     await db.clear();
-    await until('the space of the values is free', () => used(mount) <= 15_000_000);
+    // Watches keep a fifth of the disk at most.
+    await until('the space of the values is free', () => used(mount) <= 36_000_000);
     await db.close();
   } finally {
     if (mounted.status === 0) spawnSync('umount', ['-l', mount]);

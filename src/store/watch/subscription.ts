@@ -10,7 +10,7 @@ export type RawChange =
   | {
       readonly type: 'put';
       readonly key: Uint8Array;
-      /** Undefined for a large value, until ValueStream has read it from `large`. */
+      /** Undefined for a large value, until FilledStream has read it from `large`. */
       readonly value: Uint8Array | undefined;
       readonly large?: BlobReference;
     }

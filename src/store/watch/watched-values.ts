@@ -55,7 +55,7 @@ export class WatchedValues {
   }
 }
 
-export interface ValueStreamDeps {
+export interface FilledStreamDeps {
   readonly stream: CommitStream;
   readonly values: WatchedValues;
   /** Most bytes of large values in one commit. */
@@ -71,8 +71,8 @@ const keysOnlyAdvice = 'watch with values: false (keys_only in gRPC)';
  *
  * Invariant: `position` stays before a commit until `next` has returned it.
  */
-export class ValueStream implements CommitStream {
-  readonly #deps: ValueStreamDeps;
+export class FilledStream implements CommitStream {
+  readonly #deps: FilledStreamDeps;
   /** The position before the commit whose values are being read, or could not be read. */
   #heldPosition: string | undefined;
   #isClosed = false;
@@ -80,7 +80,7 @@ export class ValueStream implements CommitStream {
   #interrupt: (() => void) | null = null;
   readonly #isWanted = (): boolean => !this.#isClosed && this.#deps.isOpen();
 
-  constructor(deps: ValueStreamDeps) {
+  constructor(deps: FilledStreamDeps) {
     this.#deps = deps;
   }
 

@@ -17,7 +17,7 @@ import {
   type Versions,
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
-import { ValueStream, type WatchedStore, WatchedValues } from './watched-values.js';
+import { FilledStream, type WatchedStore, WatchedValues } from './watched-values.js';
 
 /** Without a position or a snapshot, a watch begins at its call. */
 export interface WatchSince {
@@ -98,7 +98,7 @@ export class Watches implements StoreWatches {
     const stream = new ChangeStream(options, start);
     if (bytesMax === undefined) return stream;
     const { timers } = this.logs;
-    return new ValueStream({
+    return new FilledStream({
       stream,
       values: this.#values,
       bytesMax,

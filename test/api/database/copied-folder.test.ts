@@ -116,13 +116,12 @@ test('a copy of a hidden original works, and frees nothing until a takeover', as
   await holds(hidden, ['a'], { readOnly: true });
   await takeOverFolder(copy, []);
   assert.not(await keepsValues(copy));
-  await use(copy, async (db) => {
+  const fragments = async (db: Themis) => {
     await db.repair();
-    assert.equal(
-      (await db.devices()).map(({ fragments }) => fragments),
-      [0, 0, 0],
-    );
-  });
+    return (await db.devices()).map((device) => device.fragments);
+  };
+  // The history has no room for the value.
+  assert.equal(await use(copy, fragments, { snapshotLogBytes: MiB }), [0, 0, 0]);
 });
 
 test('a copy with copies of the devices is a store of its own', async () => {

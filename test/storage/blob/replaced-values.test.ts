@@ -1,3 +1,4 @@
+/** The budget of the large values that are kept for watches. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';

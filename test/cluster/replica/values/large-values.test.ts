@@ -93,7 +93,7 @@ test('a range is read from the stripes that hold it', async () => {
   await store.close();
 });
 
-test('fragments of a value that was replaced are deleted, beyond the budget for watches', async () => {
+test('fragments of a value that was replaced are deleted, beyond their budget', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ snapshotLogBytes: MiB }));
   const fragments = (): number => {
     const devices = store.cluster.nodes.flatMap((node) => {

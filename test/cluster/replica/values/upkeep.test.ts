@@ -159,7 +159,7 @@ test('how many more fragments may be lost is told while there are too few nodes'
   await store.close();
 });
 
-test('fragments that no write names are deleted after their time, beyond the budget for watches', async () => {
+test('fragments that no write names are deleted after their time and budget', async () => {
   let laterMs = 0;
   const { monotonicMs, wallMs } = virtualClock;
   const clock = { monotonicMs: () => monotonicMs() + laterMs, wallMs };
