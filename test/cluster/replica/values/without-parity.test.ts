@@ -12,6 +12,7 @@ test.after(keepProcessAlive());
 const key = bytes('film');
 /** Two stripes. */
 const value = Buffer.alloc(5 * MiB, 'frames');
+const keepsNoReplaced = { snapshotLogBytes: 65_536 };
 
 function fragmentsOf({ cluster }: ClusterStore): number[] {
   return cluster.nodes.map((node) => node?.largeValues.fragments.count ?? 0);
@@ -23,7 +24,10 @@ async function repair(store: ClusterStore): Promise<void> {
 }
 
 test('no node may fail or stop from the first value without parity on', async () => {
-  const store = await openOnDisk(newDisk(), clusterOptions({ redundancy: 'NONE' }));
+  const store = await openOnDisk(
+    newDisk(),
+    clusterOptions({ ...keepsNoReplaced, redundancy: 'NONE' }),
+  );
   await repair(store);
   assert.is(store.health().mayFail, 1);
   await store.put(key, value);
@@ -65,7 +69,7 @@ test('a cluster that asks for parity keeps a second copy of a value without', as
   const { blob, stripes } = must((await before.stat(key))?.large, 'it is large');
   await before.close();
 
-  const store = await openOnDisk(disk, clusterOptions());
+  const store = await openOnDisk(disk, clusterOptions(keepsNoReplaced));
   for (const node of [...store.cluster.nodes, null]) {
     await repair(store);
     const { verdict, mayFail } = store.health();
