@@ -81,7 +81,10 @@ function throwLate(error: unknown): never {
 export function transactionList(opened: () => Promise<UnfinishedTransactions>): TransactionList {
   const list = async (own?: TransactionListOptions) => (await opened()).list(own);
   return {
-    list: (options) => signalled(options, () => list(ownOptions(options))),
+    list: async (given) => {
+      const options = callOptions.transactionList.check(given);
+      return abortable(options.signal, () => list(ownOptions(options)));
+    },
     get: (id, options) => signalled(options, async () => (await opened()).get(id)),
     resolve: (id, options) => signalled(options, async () => (await opened()).resolve(id)),
   };

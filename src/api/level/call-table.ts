@@ -256,6 +256,7 @@ const rows = {
   usage: plain('seconds'),
   capacity: plain('readsPerSecond', 'writesPerSecond', 'dataBytes'),
   sagaList: { ...plain('sublevels'), ignoresIndex: true },
+  transactionList: { ...plain('allowEmpty'), ignoresIndex: true },
   /** Methods that take only a signal. */
   other: { ...plain(), ignoresIndex: true },
 } satisfies Record<string, CallRow>;
