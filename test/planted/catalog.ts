@@ -1,6 +1,7 @@
 /** The planted bugs that a test or the simulator must catch; chaos-bugs.ts has the others. */
 import { archiveBugs } from './archive-bugs.js';
 import { plantedBugs } from './bugs.js';
+import { callbackBugs } from './callback-bugs.js';
 import { collectionBugs } from './collection-bugs.js';
 import { commandBugs } from './command-bugs.js';
 import { commitBugs } from './commit-bugs.js';
@@ -40,6 +41,7 @@ export const testedBugs = [
   ...orderBugs,
   ...immediateBugs,
   ...incrementBugs,
+  ...callbackBugs,
   ...invariantBugs,
   ...outcomeBugs,
   ...commitBugs,

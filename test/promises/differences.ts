@@ -10,6 +10,7 @@ import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import type { Access } from './access.js';
 import { kinds, openNew } from './forms.js';
 import {
+  asAnother,
   fill,
   gate,
   KiB,
@@ -169,7 +170,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     const seen: Set<string | undefined>[] = [];
     await db.transaction(async (tx) => {
       const first = await tx.get(keys[0]);
-      if (seen.push(new Set()) === 1) await fill(db, keys, 'new');
+      if (seen.push(new Set()) === 1) await asAnother(() => fill(db, keys, 'new'));
       seen
         .at(-1)
         ?.add(first)
@@ -183,7 +184,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     let runs = 0;
     const write = async (tx: Transaction): Promise<void> => {
       await tx.get(keys[0]);
-      if (++runs === 1) await db.put(keys[1], 'other');
+      if (++runs === 1) await asAnother(() => db.put(keys[1], 'other'));
       await tx.put(keys[1], 'own');
     };
     await db.transaction(write, { protocol: 'percolator' });

@@ -7,6 +7,7 @@ import { withClock } from '../fixtures/thread-clock.js';
 import { steady } from './forms.js';
 import {
   all,
+  asAnother,
   chunks,
   del,
   hourMs,
@@ -223,7 +224,7 @@ export const expiry: Topic = {
     const clock = { offsetMs: 0 };
     const expire = once(() => {
       clock.offsetMs = 2 * hourMs;
-      return db.put(b, 'late');
+      return asAnother(() => db.put(b, 'late'));
     });
     const work = async (tx: Transaction) => {
       const first = await tx.get(a);
@@ -307,7 +308,7 @@ export const expiry: Topic = {
     await db.put(reservation, 'v', { expiresMs: Date.now() + hourMs });
     const clock = { offsetMs: 0 };
     const orderInTime = once(async () => {
-      await db.put(order, 'v');
+      await asAnother(() => db.put(order, 'v'));
       clock.offsetMs = 2 * hourMs;
     });
     const read = async (tx: Transaction) => {
@@ -446,7 +447,7 @@ export const expiry: Topic = {
         const value = await tx.get(first);
         await until('their time is over', () => Date.now() > expiresMs);
         // As the expiry does, which deletes in each shard at a time of its own.
-        if (value !== undefined) for (const key of others) await db.del(key);
+        if (value !== undefined) for (const key of others) await asAnother(() => db.del(key));
         return [value, ...(await tx.getMany(others))];
       };
       const seen = await db.transaction(read, { protocol });

@@ -1,6 +1,6 @@
 /** Errors and warnings lead to their cause, and a new sublevel needs no wait. */
 import * as assert from 'uvu/assert';
-import { marked, refused, type Topic } from './trial.js';
+import { refused, type Topic } from './trial.js';
 
 const messageOf = (work: Promise<unknown>) =>
   work.then(
@@ -83,23 +83,4 @@ export const explanations: Topic = {
       }
     }
   },
-
-  'a write beside tx is a warning in memory': marked(
-    { forms: ['memory'] },
-    async ({ db, keys: [a, b, c] }) => {
-      const messages = await warningsOf('THEMIS_TRANSACTION_NESTED', async () => {
-        const beside = db.put(c, 'v');
-        await db.transaction(async (tx) => {
-          await tx.put(a, 'v');
-          await beside;
-          await db.del(b);
-        });
-        await db.put(a, 'w');
-      });
-      assert.equal(
-        messages.map((message) => message.includes(b)),
-        [true],
-      );
-    },
-  ),
 };

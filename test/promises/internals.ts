@@ -1,9 +1,11 @@
 /** The suite's only imports from below the public API: they move leaders, and count. */
 
 import { setTimeout } from 'node:timers/promises';
+import { callbackContext } from '../../src/api/level/callback-scopes.js';
 import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
 import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.js';
+import { limits } from '../../src/runtime/config/index.js';
 import { LiveSnapshots } from '../../src/storage/state/index.js';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
@@ -61,4 +63,12 @@ export async function ownWritesPassed(work: () => Promise<unknown>): Promise<num
   };
   await work().finally(() => Object.assign(OwnCursor.prototype, { next }));
   return steps;
+}
+
+/** Before Node.js 24, some of so many callbacks run without an async context. */
+export const crowd = limits.contextsPerSecond + 16;
+
+/** Gives the next callbacks an async context, as in a process that runs few. */
+export function giveContexts(): void {
+  callbackContext.liftRation();
 }

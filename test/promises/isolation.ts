@@ -1,5 +1,3 @@
-/** The isolation of transactions and reads in docs/reference/GUARANTEES.md. */
-import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { steady } from './forms.js';
@@ -204,7 +202,7 @@ export const isolation: Topic = {
 
   'a key that is added to a range that was read is a conflict': async ({ db, keys, range }) => {
     for (const [at, key] of keys.entries()) {
-      const insert = once(() => db.put(key, 'v'));
+      const insert = once(() => asAnother(() => db.put(key, 'v')));
       const count = await db.transaction(async (tx) => {
         const { length } = await tx.keys(range).all();
         await tx.put(`${range.lt}count`, `${length}`);
@@ -219,7 +217,7 @@ export const isolation: Topic = {
     db,
     keys: [a, b],
   }) => {
-    const insert = once(() => db.put(a, 'there'));
+    const insert = once(() => asAnother(() => db.put(a, 'there')));
     await db.transaction(async (tx) => {
       await tx.put(b, (await tx.get(a)) ?? 'absent');
       await insert();
@@ -229,7 +227,7 @@ export const isolation: Topic = {
 
   'a callback that saw two moments neither commits nor fails the call': async ({ db, keys }) => {
     await fill(db, keys, 'old');
-    const interfere = once(() => fill(db, keys, 'new'));
+    const interfere = once(() => asAnother(() => fill(db, keys, 'new')));
     const [a, b, c, d] = keys;
     await db.transaction(async (tx) => {
       const [first] = await tx.getMany([a, b]);
@@ -340,7 +338,7 @@ export const isolation: Topic = {
         const report = async (tx: Transaction) => {
           const [seen = '0'] = await tx.getMany(keys.slice(0, count));
           await tx.put(d, seen);
-          await db.put(a, `${++runs}`);
+          await asAnother(() => db.put(a, `${++runs}`));
         };
         await db.transaction(report, { protocol: 'percolator', attemptsMax: 5 });
         assert.is(await db.get(d), `${runs - 1}`);
@@ -416,7 +414,7 @@ export const isolation: Topic = {
         }),
       );
       // It is sent later, and goes to the same shard.
-      await other.put(keyIn(shardOf(key), `${trial.prefix}free-`), 'free');
+      await asAnother(() => other.put(keyIn(shardOf(key), `${trial.prefix}free-`), 'free'));
       hadTurn = !isWritten;
     };
     await trial.db.transaction(work, { attemptsMax: 15 }).finally(() => all(writes));
@@ -443,15 +441,17 @@ export const isolation: Topic = {
     };
     await db.transaction(async (tx) => {
       await tx.put(key, `${await tx.get(key)}!`);
-      if (++runs !== 2) return conflict();
+      if (++runs !== 2) return asAnother(conflict);
       const put = (to: Pick<Transaction, 'put'>) => to.put(key, 'later', { ifVersion });
       // A leader or an owner checks a conditional put by itself, without waiting for this turn.
       const isLocal = ['plain', 'memory'].includes(site.access.kind);
       const write = () => asAnother(() => (isLocal ? put(db) : db.transaction(put)));
-      // In this tick, a transaction would count as nested.
-      waiting = outcome(setImmediate().then(write));
+      waiting = outcome(write);
       // Reads of other keys are the clock: a busy host delays them, too, and the turn does not.
-      const reads = [readOften(keys, 2), readOften(spreadKeys(`${key} other`), 10)];
+      const reads = [
+        asAnother(() => readOften(keys, 2)),
+        asAnother(() => readOften(spreadKeys(`${key} other`), 10)),
+      ];
       isEarlier = (await Promise.race(reads)) === 2;
       await all(reads);
     }, patient);

@@ -4,20 +4,8 @@
  */
 import { inspect } from 'node:util';
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction } from '../../src/index.js';
-import { steady } from './forms.js';
-import {
-  chunks,
-  fill,
-  isOfLostLeader,
-  marked,
-  once,
-  outcome,
-  put,
-  refused,
-  type Topic,
-  wrong,
-} from './trial.js';
+import type { Themis } from '../../src/index.js';
+import { chunks, fill, isOfLostLeader, outcome, put, refused, type Topic, wrong } from './trial.js';
 
 /** A database, a sublevel or a transaction, as a program without types sees it. */
 type Untyped = Record<string, (...args: unknown[]) => unknown>;
@@ -188,25 +176,6 @@ const destroyed: readonly (readonly [encoding: string, values: readonly unknown[
   ['tuple', ['a', [undefined], [Number.NaN], [{}], ['\ud800']]],
 ];
 
-/** Credits 10 through `write`, in each run of a callback that has read the balance. */
-function creditsOnce(write: (db: Themis, key: string, value: string) => Promise<unknown>) {
-  return marked({ movesMax: 1 }, async ({ db, keys: [a, b] }) => {
-    for (const mayAwait of [false, true]) {
-      await db.put(a, '0');
-      const credit = async (tx: Transaction) => {
-        const balance = Number(await tx.get(a));
-        if (mayAwait) await new Promise(setImmediate);
-        await write(db, a, `${balance + 10}`);
-        await tx.put(b, 'used');
-      };
-      const failure = await failureOf(() => db.transaction(credit));
-      assert.match(failure, /^THEMIS_TRANSACTION_NESTED .*conflicts with itself/);
-      assert.ok(Number((await db.get(a)) ?? 0) <= (mayAwait ? 20 : 10));
-      assert.is(await db.get(b), undefined);
-    }
-  });
-}
-
 export const mistakes: Topic = {
   'a database refuses them, with the right spelling': async ({ db, keys, range }) => {
     await fill(db, keys);
@@ -335,40 +304,5 @@ export const mistakes: Topic = {
     const sublevel = db.sublevel<string, string>(prefix, { valueEncoding: own });
     await sublevel.put('a', 'v');
     assert.is(await sublevel.get('a'), '<v');
-  },
-
-  'db.put in place of tx.put takes effect once': creditsOnce((db, key, value) =>
-    db.put(key, value),
-  ),
-  'so does db.batch': creditsOnce((db, key, value) => db.batch([put(key, value)])),
-  'so does db.putStream': creditsOnce((db, key, value) => db.putStream(key, chunks(value))),
-  'so does db.clear': creditsOnce((db, key) =>
-    db.clear({ prefix: key }).then(() => db.put(key, '1')),
-  ),
-  'so does a write whose refusal is caught': creditsOnce((db, key, value) =>
-    outcome(db.put(key, value)),
-  ),
-
-  'a job of another caller that a repeated callback starts is not refused': marked(
-    { forms: steady },
-    async ({ db, keys: [a] }) => {
-      let runs = 0;
-      await db.transaction(async (tx) => {
-        await tx.put(a, `${await tx.get(a)}, seen`);
-        await new Promise(setImmediate);
-        if (++runs <= 2) await db.put(a, `job ${runs}`);
-      });
-      assert.is(await db.get(a), 'job 2, seen');
-    },
-  ),
-
-  'a repeated callback may write other keys through the database': async ({ db, keys: [a, b] }) => {
-    const interfere = once(() => db.put(a, 'between'));
-    await db.transaction(async (tx) => {
-      await tx.put(a, `${await tx.get(a)}, seen`);
-      await interfere();
-      await db.put(b, 'logged');
-    });
-    assert.equal(await db.getMany([a, b]), ['between, seen', 'logged']);
   },
 };

@@ -151,7 +151,7 @@ export const sagas: Topic = {
   'a step waits for a transaction that it has not awaited': async ({ db, prefix, keys: [a] }) => {
     const run: Step['run'] = ({ transaction }) => {
       void transaction(async (tx) => {
-        await db.put(`${a}-slow`, 'v');
+        await asAnother(() => db.put(`${a}-slow`, 'v'));
         await tx.put(a, 'v');
       });
     };

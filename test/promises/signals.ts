@@ -5,7 +5,17 @@
 import { getEventListeners, once } from 'node:events';
 import * as assert from 'uvu/assert';
 import type { SignalOptions, Themis, Transaction } from '../../src/index.js';
-import { all, codeOf, gate, outcome, refused, type Topic, times, until } from './trial.js';
+import {
+  all,
+  asAnother,
+  codeOf,
+  gate,
+  outcome,
+  refused,
+  type Topic,
+  times,
+  until,
+} from './trial.js';
 
 const calls: readonly ((db: Themis, key: string, options: SignalOptions) => unknown)[] = [
   (db, key, options) => db.get(key, options),
@@ -164,7 +174,7 @@ export const signals: Topic = {
     let runs = 0;
     const work = async (tx: Transaction) => {
       await tx.put(b, `${await tx.get(a)}`);
-      if (++runs === 1) await db.put(a, 'between');
+      if (++runs === 1) await asAnother(() => db.put(a, 'between'));
       else stop.abort();
     };
     const code = await db.transaction(work, { signal: stop.signal }).catch(codeOf);

@@ -3,6 +3,7 @@
 import { ownArguments } from './arguments.js';
 import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
+import { besideTx } from './beside-tx.js';
 import { callOrder } from './call-order.js';
 import { client, outages } from './client.js';
 import { collectionPages, expiringPages } from './collection-pages.js';
@@ -64,6 +65,7 @@ export const topics = Object.entries({
   together,
   differences,
   transactions,
+  'beside tx': besideTx,
   versions,
   increments,
   leases,

@@ -3,6 +3,7 @@
  * own.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionBatch } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
@@ -80,7 +81,7 @@ export const transactions: Topic = {
     (options) =>
       async ({ db, keys: [a, b, c] }) => {
         await db.put(a, 'first');
-        const interfere = once(() => db.put(a, 'second'));
+        const interfere = once(() => asAnother(() => db.put(a, 'second')));
         const result = await db.transaction(async (tx) => {
           const value = await tx.get(a);
           await tx.batch([a, b, c].map((key) => put(key, `${value}, seen`)));
@@ -299,11 +300,10 @@ export const transactions: Topic = {
       );
       const results = await all(updates).finally(() => caller.disable());
       assert.equal(results, ['0', '01', '012', 'MINE', '0124', undefined, '01246', '012467']);
-      const commits = [(await watch.next()).value, (await watch.next()).value];
-      assert.equal(
-        commits.map((commit) => commit?.changes.at(-1)?.value),
-        ['0', '012467'],
-      );
+      // The first runs alone, unless it waits for the start of the watch.
+      const nextValue = async () => (await watch.next()).value?.changes.at(-1)?.value;
+      const first = await nextValue();
+      assert.is(first === '0' ? await nextValue() : first, '012467');
     },
   ),
 
@@ -316,15 +316,66 @@ export const transactions: Topic = {
     assert.is(await db.get(a), '+++');
   },
 
-  'a slow update holds up no other update of its key': async ({ db, keys: [a] }) => {
-    const rest = gate();
+  'an update keeps its place among the calls of its key': async ({ db, prefix }) => {
     const add = (text = '') => `${text}+`;
-    const addLater = (text?: string) => rest.opened.then(() => add(text));
-    const updates = [addLater, add, addLater, add].map((one) => db.update(a, one));
-    assert.equal(await all(updates.filter((_, at) => at % 2)).finally(rest.open), ['+', '++']);
-    await all(updates);
-    assert.is(await db.get(a), '++++');
+    const calls: Record<
+      string,
+      [call: (key: string) => Promise<unknown>, effect: typeof add | (() => undefined)]
+    > = {
+      update: [(key) => db.update(key, add), add],
+      'slow update': [(key) => db.update(key, (text) => setImmediate(add(text))), add],
+      'update with options': [(key) => db.update(key, add, { attemptsMax: 50 }), add],
+      put: [(key) => db.put(key, 'put'), () => 'put'],
+      large: [(key) => db.put(key, large), () => large],
+      batch: [(key) => fill(db, [key], 'batch'), () => 'batch'],
+      del: [(key) => db.del(key), () => undefined],
+      clear: [(key) => db.clear({ gte: key, lte: key }), () => undefined],
+    };
+    const names = Object.keys(calls);
+    const orders = names.slice(0, 3).flatMap((update) =>
+      names.flatMap((other) => [
+        [update, other],
+        [other, update],
+        [update, update, other, update, update],
+      ]),
+    );
+    for (const [at, order] of orders.entries()) {
+      const steps = order.flatMap((name) => (calls[name] ? [calls[name]] : []));
+      await all(steps.map(([call]) => call(`${prefix}${at}`)));
+      const value = steps.reduce<string | undefined>((text, [, effect]) => effect(text), undefined);
+      assert.ok((await db.get(`${prefix}${at}`)) === value, order.join(', '));
+    }
   },
+
+  'an update does not replace a stream that was called after it': async ({ db, keys: [a] }) => {
+    const updated = db.update(a, () => setImmediate('updated'));
+    async function* source() {
+      yield `after ${await updated}`;
+    }
+    await db.putStream(a, source());
+    assert.is(await db.get(a), 'after updated');
+  },
+
+  'hooks and listeners see each update in order, in the context of its caller': marked(
+    { forms: steady },
+    async ({ db, prefix }) => {
+      const caller = new AsyncLocalStorage<string>();
+      const [hooked, listened] = [db.sublevel(`${prefix}a`), db.sublevel(`${prefix}b`)];
+      let seen: string[] = [];
+      const note = (write: object) =>
+        seen.push(`${Reflect.get(write, 'value')}${caller.getStore()}`);
+      hooked.hooks.prewrite.add(note);
+      listened.on('write', (writes: object[]) => writes.forEach(note));
+      for (const level of [hooked, listened]) {
+        seen = [];
+        const write = (name: string) =>
+          name === 'a' ? level.put('k', name) : level.update('k', () => name);
+        await all<unknown>([...'abcde'].map((name) => caller.run(name, write, name)));
+        assert.equal(seen, ['aa', 'bb', 'cc', 'dd', 'ee']);
+      }
+      caller.disable();
+    },
+  ),
 
   'an update that returns undefined writes nothing': async ({ db, keys: [a, b] }) => {
     await db.put(a, 'v');
@@ -432,12 +483,6 @@ export const transactions: Topic = {
     () => gate().opened,
     { timeoutMs: 20 },
   ),
-  'a nested transaction is refused': writesNothing('THEMIS_TRANSACTION_NESTED', (_, db) =>
-    db.transaction(() => 1),
-  ),
-  'a nested update is refused': writesNothing('THEMIS_TRANSACTION_NESTED', (_, db) =>
-    db.update('nested', () => 'v'),
-  ),
   'more than 65,536 writes are refused': alone(
     writesNothing('THEMIS_BATCH_TOO_LARGE', (tx) =>
       tx.batch(times(65_537, (at) => del(`{many}${at}`))),
@@ -454,13 +499,6 @@ export const transactions: Topic = {
   'a condition that nobody awaits fails its transaction': writesNothing(
     conflict,
     (tx) => void tx.put('refused', 'v', { ifVersion: 1 }),
-  ),
-  'a transaction after a read is nested, too': writesNothing(
-    'THEMIS_TRANSACTION_NESTED',
-    async (tx, db) => {
-      await tx.get('never read before');
-      await db.update('nested', () => 'v');
-    },
   ),
   'getEntry of a sublevel is no nested transaction': async ({ db, prefix }) => {
     assert.is(await db.transaction(() => db.sublevel(prefix).getEntry('none')), undefined);
@@ -522,28 +560,6 @@ export const transactions: Topic = {
     await refused('THEMIS_CONFIG_INVALID', db.get(a, { snapshot: other.snapshot() }));
   },
 
-  'a job of another caller that runs during a callback is not nested': async ({
-    db,
-    keys: [a, b],
-  }) => {
-    // A queue with one worker, which the callback happens to start.
-    const [started, queued] = [gate(), gate()];
-    const jobs = [() => queued.opened];
-    const work = once(async () => {
-      started.open();
-      for (const job of jobs) await job();
-    });
-    const first = db.transaction((tx) => tx.put(a, 'v').then(work));
-    await started.opened;
-    let result = '';
-    jobs.push(async () => {
-      result = await outcome(db.update(b, () => 'v'));
-    });
-    queued.open();
-    await first;
-    assert.is(result, 'ok');
-  },
-
   // While leaders change without pause, the list need not be empty at any moment.
   'no transaction stays unfinished': marked(
     { isAlone: true, forms: steady },
@@ -561,8 +577,9 @@ export const transactions: Topic = {
     const count = async () =>
       Number(/^themis_percolator_conflicts_total (\d+)$/m.exec(await db.metrics())?.[1]);
     const before = await count();
-    const interfere = once(() => db.put(a, 'between'));
-    await db.update(a, () => interfere().then(() => 'v'), { protocol: 'percolator' });
+    const interfere = once(() => asAnother(() => db.put(a, 'between')));
+    const update = (tx: Transaction) => tx.update(a, () => interfere().then(() => 'v'));
+    await db.transaction(update, { protocol: 'percolator' });
     assert.ok((await count()) > before);
   }),
 

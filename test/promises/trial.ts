@@ -153,8 +153,16 @@ export function once(work: () => unknown): () => Promise<void> {
 const elsewhere = new AsyncResource('another caller');
 
 /** Makes a call from a transaction's callback as another caller of the same handle would. */
-export function asAnother<T>(call: () => T): T {
-  return elsewhere.runInAsyncScope(call);
+export async function asAnother<T>(call: () => Promise<T> | T): Promise<T> {
+  const settled = await new Promise<() => Promise<T>>((resolve) => {
+    const begin = () => {
+      const called = (async () => call())();
+      const end = () => resolve(() => called);
+      called.then(end, end);
+    };
+    elsewhere.runInAsyncScope(() => process.nextTick(begin));
+  });
+  return settled();
 }
 
 /** A promise that is resolved from outside. */

@@ -43,7 +43,7 @@ export const exceptions: readonly Exception[] = [
   },
   {
     rule: 'dropped',
-    subject: 'src/api/database/callback-scopes.ts',
+    subject: 'src/api/level/callback-scopes.ts',
     reason: `the callback and its transaction get the error; ${applicationErrors}`,
   },
   {

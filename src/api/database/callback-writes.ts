@@ -29,7 +29,7 @@ import {
   type TransactionOperation,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { assert, invalid, type KeyRange, Waiters } from '../../runtime/base/index.js';
+import { assert, invalid, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey, pagesOf } from '../../storage/state/index.js';
 import { checkKey, copyOf, expiryOf, type Lifetime } from '../../store/writes/index.js';
@@ -52,6 +52,8 @@ import {
   type OptionsCheck,
   ownStoredKey,
   ownStoredValue,
+  quotedKey,
+  type RunWrites,
   storedRange,
   versionConflict,
   type WriteConditions,
@@ -71,7 +73,7 @@ const clearedAtOnce = 1000;
  * Invariants: `finish` succeeds only when no write is pending and none has failed; no write
  * is accepted afterwards; `fences` only grows, and its first `#fencesRead` have been read.
  */
-export class CallbackWrites {
+export class CallbackWrites implements RunWrites {
   #order: CallOrder | null = null;
   /** Leases that the commit needs. */
   fences = noFences;
@@ -87,10 +89,12 @@ export class CallbackWrites {
   /** The first error of a write, wrapped because an update may throw any value. */
   #failure: { readonly error: unknown } | null = null;
   #isFinished = false;
-  /** The last write of each key, by its name; null until a condition needs it. */
+  /** The last write of each key, by its name; null until a call needs it. */
   #written: Map<string, 'put' | 'del'> | null = null;
   /** The keys whose last write is a put that had expired, by their names; null without any. */
   #expired: Map<string, TransactionOperation> | null = null;
+  /** Keys that the callback has read through the database after it had written them. */
+  #readOutdated: Set<string> | null = null;
 
   constructor(attempt: Attempt, clock: Clock, arbitration: LeaseArbitration) {
     this.#attempt = attempt;
@@ -212,9 +216,16 @@ export class CallbackWrites {
     this.fences = withFence(this.fences, lease);
   }
 
-  /** Fails the transaction because its callback wrote through the database instead of `tx`. */
   refuse(error: unknown): void {
     this.#failure ??= { error };
+  }
+
+  noteStoredRead(keys: readonly Uint8Array[]): void {
+    for (const name of keys.map(nameOf)) {
+      if (!this.#lastWrites().has(name)) continue;
+      this.#readOutdated ??= new Set();
+      this.#readOutdated.add(name);
+    }
   }
 
   /** Makes `finish` wait for a write, and fail if the write fails. */
@@ -288,6 +299,8 @@ export class CallbackWrites {
     operations: readonly TransactionOperation[],
     conditions: readonly VersionRead[],
   ): Promise<void> {
+    const outdated = operations.find(({ key }) => this.#readOutdated?.has(nameOf(key)));
+    if (outdated !== undefined) throw lostOwnWrite(outdated.key);
     const stored = conditions.filter((condition) => this.#needsStoredVersion(condition));
     const visible = operations.map((operation) => this.#asRead(operation));
     this.#attempt.write(visible);
@@ -295,6 +308,11 @@ export class CallbackWrites {
     if (stored.length === 0) return done;
     const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
     return this.addPending(Promise.all(checks).then(() => undefined));
+  }
+
+  #lastWrites(): Map<string, 'put' | 'del'> {
+    this.#written ??= new Map(this.#attempt.operations.map(({ key, type }) => [nameOf(key), type]));
+    return this.#written;
   }
 
   /** An update that keeps the time of a value hides nothing: that value's expiry is a conflict. */
@@ -319,9 +337,8 @@ export class CallbackWrites {
    *   del              holds             throws
    */
   #needsStoredVersion(condition: VersionRead): boolean {
-    this.#written ??= new Map(this.#attempt.operations.map(({ key, type }) => [nameOf(key), type]));
     const expectsAbsence = condition.version === 0;
-    switch (this.#written.get(nameOf(condition.key))) {
+    switch (this.#lastWrites().get(nameOf(condition.key))) {
       case 'put':
         if (expectsAbsence) throw versionConflict(condition, 'was written in this transaction');
         return true;
@@ -332,4 +349,11 @@ export class CallbackWrites {
         return true;
     }
   }
+}
+
+function lostOwnWrite(key: Uint8Array): ThemisError {
+  const message =
+    `The callback of a transaction wrote ${quotedKey(key)}, read it through the database, which ` +
+    'lacks that write, and wrote it again; nothing was written. Read through tx.';
+  return new ThemisError('THEMIS_TRANSACTION_NESTED', message);
 }

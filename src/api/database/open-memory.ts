@@ -14,11 +14,8 @@ import type { OpenStore, PublicStore } from '../../store/contract/index.js';
 import { type Backend, loadVolatileBackends, openStoreOn } from '../../store/core/index.js';
 import { type DiskUsage, diskUsageOf } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
-import type { TransactionOptions } from './entry-methods.js';
 import { opened } from './open.js';
 import { entryUsage, Themis } from './themis.js';
-import type { Transaction } from './transaction.js';
-import { WritesBesideTx } from './writes-beside-tx.js';
 
 /** Every other option needs a disk, a thread, the addon or a cluster. */
 const memoryOptionNames = [
@@ -83,8 +80,6 @@ function checkOptions(options: ThemisOptions): void {
 let created = 0;
 
 export class MemoryThemis<K = string, V = string> extends Themis<K, V> {
-  readonly #beside = new WritesBesideTx();
-
   constructor(options?: MemoryOptions) {
     const timing = globalTiming();
     let backendFor: ((options: ValidatedOptions) => Backend) | undefined;
@@ -98,35 +93,6 @@ export class MemoryThemis<K = string, V = string> extends Themis<K, V> {
       return openStoreOn(backendFor(own), own);
     };
     super(location, options, open, timing.clock, timing.timers);
-  }
-
-  override transaction<T>(
-    callback: (tx: Transaction<K, V>) => Promise<T> | T,
-    options?: TransactionOptions,
-  ): Promise<T> {
-    if (typeof callback !== 'function') return super.transaction(callback, options);
-    // `update` marks its callback.
-    return super.transaction(Object.assign(this.#beside.watched(callback), callback), options);
-  }
-
-  override _put(...args: Parameters<Themis['_put']>): Promise<void> {
-    this.#beside.check(args[0]);
-    return super._put(...args);
-  }
-
-  override _del(...args: Parameters<Themis['_del']>): Promise<void> {
-    this.#beside.check(args[0]);
-    return super._del(...args);
-  }
-
-  override _batch(...args: Parameters<Themis['_batch']>): Promise<void> {
-    this.#beside.check(args[0][0]?.key);
-    return super._batch(...args);
-  }
-
-  override _clear(...args: Parameters<Themis['_clear']>): Promise<void> {
-    this.#beside.check(args[0].gte ?? args[0].gt);
-    return super._clear(...args);
   }
 
   override async addDevice(): Promise<never> {

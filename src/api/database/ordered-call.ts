@@ -9,9 +9,21 @@
  *
  * A write with a plan that waits for no earlier call is proposed within its call, without a latch.
  */
+
+import { readingWork } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
 import { isKeyList, type WriteOrder } from '../../store/writes/index.js';
-import { abortable, checkSignal } from '../level/index.js';
+import {
+  type AnyLevel,
+  abortable,
+  checkSignal,
+  isListened,
+  rootOf,
+  runOwnTransaction,
+  type StoreLevel,
+  writeEvents,
+} from '../level/index.js';
 import type { CallbackPlan } from './planned-callback.js';
 
 /** Key of the database's method that runs an OrderedCall. */
@@ -85,4 +97,24 @@ export async function runOrdered<Write extends KeyedWrite, T>(
     if (signal?.aborted === true) own.releaseAfterCommits();
     else own.release();
   }
+}
+
+/** Runs the transaction of a latched key after the earlier writes of that key, and their events. */
+export function afterSentWrites<T>(
+  { order, transactions }: Pick<PublicStore, 'order' | 'transactions'>,
+  { level, key, signal }: { level: AnyLevel; key: Uint8Array; signal: AbortSignal | undefined },
+  transact: () => Promise<T>,
+): Promise<T> {
+  // A put releases its latch when it is sent, and may yet be sent again.
+  const visible = order.whenVisible([key]);
+  if (visible === null && !isListened(level)) return transact();
+  const wait = async (): Promise<void> => {
+    await visible;
+    if (!isListened(level)) return;
+    // A read waits for that put's commit. In one batch, their events could change places.
+    const read = readingWork(async (attempt) => void (await attempt.getMany([key], true)));
+    const events = (rootOf(level) as StoreLevel<unknown, unknown>)[writeEvents];
+    await events.ordered(runOwnTransaction(transactions, read));
+  };
+  return abortable(signal, wait).then(transact);
 }

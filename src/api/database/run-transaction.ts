@@ -15,32 +15,34 @@ import {
   type TransactionOperation,
   type TransactionWork,
 } from '../../protocols/transaction/index.js';
-import { codeOf, invalid, must } from '../../runtime/base/index.js';
+import { codeOf, invalid, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { excuse, kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { KeyEntry, PublicStore } from '../../store/contract/index.js';
 import {
   abortable,
-  callingRun,
+  CallbackScope,
   callOptions,
   checkSignal,
+  checkWriteBeside,
+  hasSpoiledItself,
+  inheritedScope,
   isHooked,
   keptKey,
   noSignal,
+  noteInheritedWrite,
   ownOptions,
-  plainWrites,
-  RepeatedRun,
+  ownScope,
   readsBy,
   runOwnTransaction,
   sendCommit,
 } from '../level/index.js';
-import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
 import { type CallbackPlan, callbackPlan, writePlanned } from './planned-callback.js';
 import { type CallbackRun, soleUpdate, Transaction } from './transaction.js';
-import { groupedKey, type SoleUpdate, UpdateGroups } from './update-groups.js';
+import { type SoleUpdate, UpdateGroups, updatedKey } from './update-groups.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
@@ -80,21 +82,21 @@ const updateGroups = new WeakMap<PublicStore, UpdateGroups>();
 
 /** Lets an update share its transaction with other updates of its key, and a plan spare it. */
 function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
-  const plan: CallbackPlan<T> | undefined = Object(call.callback)[callbackPlan];
-  if (plan !== undefined) {
-    return writePlanned(call.db, call.clock, call.store(), plan) ?? runTransaction(call);
-  }
-  const update: SoleUpdate | undefined = Object(call.callback)[soleUpdate];
-  const name = update && groupedKey(update, call.options);
-  if (update === undefined || name === undefined) return runTransaction(call);
   const store = call.store();
-  // The checks for nested transactions need the context of this call.
-  if (outerScope(store.transactions) || callingRun(store.transactions)) return runTransaction(call);
+  const update: SoleUpdate | undefined = Object(call.callback)[soleUpdate];
+  const key = update === undefined ? null : updatedKey(update);
+  checkWriteBeside(store.transactions, key === null ? [] : [{ key }]);
+  if (update === undefined || key === null) {
+    const plan: CallbackPlan<T> | undefined = Object(call.callback)[callbackPlan];
+    return (plan && writePlanned(call.db, call.clock, store, plan)) ?? runTransaction(call);
+  }
   const groups =
     updateGroups.get(store) ??
-    new UpdateGroups(store, async (callback) => runTransaction({ ...call, callback, options: {} }));
+    new UpdateGroups(store, async (callback) => {
+      return runTransaction({ ...call, callback, options: noOptions });
+    });
   updateGroups.set(store, groups);
-  return groups.run(name, update) as Promise<T>;
+  return groups.run(key, update, () => runTransaction(call)) as Promise<T>;
 }
 
 /** Throws if the call is refused. */
@@ -102,23 +104,24 @@ function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   return new RunningTransaction(call).result();
 }
 
+/** Once may be chance: a shared queue runs the jobs of other requests in a callback's context. */
+const spoiledRunsMax = 2;
+
 const ignore = (): void => undefined;
 
-/** One call of `transaction`. Invariant: `#guard` belongs to the latest run of the callback. */
+/** One call of `transaction`. Invariant: only the scope of the latest run has not ended. */
 class RunningTransaction<K, V, T> implements LeanWork<T> {
   readonly #call: TransactionCall<K, V, T>;
   readonly #store: PublicStore;
   readonly #terms: TransactionTerms;
   readonly #isolation: Isolation;
   readonly #outer: CallbackScope | null;
-  /** The repeated run of another transaction, if its callback makes this call. */
-  readonly #caller: RepeatedRun | null;
-  readonly #plainWritesAtStart: number;
+  /** The run of another transaction, if this call has its context. */
+  readonly #inherited: CallbackScope | null;
   #runs = 0;
+  /** Runs that a write in their own context has made conflict. */
+  #spoiledRuns = 0;
   #latest: CallbackRun | null = null;
-  #guard: RepeatedRun | null = null;
-  /** Shared by the guards of all runs. */
-  #suspects: Map<string, Attempt> | null = null;
   /** The run of a lean attempt. */
   #first: CallbackRun | null = null;
   #sending = noSignal;
@@ -132,9 +135,8 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     const { transactions } = this.#store;
     this.#terms = checkedCall(call);
     this.#isolation = commitProtocols[this.#terms.protocol].isolation;
-    this.#outer = outerScope(transactions);
-    this.#plainWritesAtStart = plainWrites();
-    this.#caller = callingRun(transactions);
+    this.#outer = ownScope();
+    this.#inherited = inheritedScope(transactions);
   }
 
   result(): Promise<T> {
@@ -234,50 +236,28 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     return this.#excused(error, must(this.#first, 'the callback was called').scope);
   }
 
+  /** Throws THEMIS_TRANSACTION_NESTED. */
   #beginRun(attempt: Attempt): CallbackRun {
     const { transactions, arbitration } = this.#store;
-    const scope = new CallbackScope(transactions, attempt, this.#outer);
-    const writes = new CallbackWrites(attempt, this.#call.clock, arbitration);
-    const run = { scope, writes, isolation: this.#isolation };
-    const before = this.#latest;
     this.#endRun();
+    if (this.#latest !== null && hasSpoiledItself(this.#latest.scope)) this.#spoiledRuns++;
+    if (this.#spoiledRuns === spoiledRunsMax) throw spoiledItself();
+    const writes = new CallbackWrites(attempt, this.#call.clock, arbitration);
+    const scope = new CallbackScope(transactions, attempt, writes, this.#outer);
     this.#runs++;
-    this.#latest = run;
-    if (before !== null) this.#guard = this.#guardFor(run, before);
+    this.#latest = { scope, writes, isolation: this.#isolation };
+    // Only a context shows whether the callback itself causes its conflicts.
+    scope.begin(this.#spoiledRuns > 0 || this.#runs > limits.optimisticAttemptsMax);
     this.#call.records?.begin(scope);
-    return run;
-  }
-
-  /**
-   * Without plain writes, only a nested transaction can be the callback's own write. That cause is
-   * rare, so contended transactions pay for the guard late.
-   */
-  #guardFor({ scope, writes }: CallbackRun, before: CallbackRun): RepeatedRun | null {
-    const hasPlainWrites = plainWrites() !== this.#plainWritesAtStart;
-    if (!hasPlainWrites && this.#runs <= limits.optimisticAttemptsMax) return null;
-    this.#suspects ??= new Map();
-    return new RepeatedRun({
-      transactions: this.#store.transactions,
-      isSerializable: this.#isolation === 'serializable',
-      attempt: scope.attempt,
-      before: before.scope.attempt,
-      suspects: this.#suspects,
-      isCertain: () => scope.isCurrent,
-      refused: (error) => writes.refuse(error),
-    });
+    return this.#latest;
   }
 
   #endRun(): void {
-    this.#latest?.scope.closeIterators();
-    this.#guard?.end();
-    this.#guard = null;
+    this.#latest?.scope.end();
   }
 
   #callBack(run: CallbackRun): Promise<T> | T {
-    const { db, callback } = this.#call;
-    const tx = new Transaction(db, run);
-    if (this.#guard === null) return run.scope.run(callback, tx);
-    return this.#guard.run(() => run.scope.run(callback, tx));
+    return run.scope.run(this.#call.callback, new Transaction(this.#call.db, run));
   }
 
   /** Keeps an error of the callback's own out of the objectives, and returns it. */
@@ -290,20 +270,27 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   /** Whether the callback may start at once, and `commit` would only send its writes. */
   get #isLean(): boolean {
     const { signal, lease } = this.#terms;
-    if ((signal ?? lease ?? this.#caller ?? this.#call.records) !== undefined) return false;
+    if ((signal ?? lease ?? this.#inherited ?? this.#call.records) !== undefined) return false;
     return this.#isolation === 'serializable' && !this.#store.expiryClock?.whenSet();
   }
 
   #commit(attempt: Attempt): Promise<void> {
     const operations = attempt.operations.concat(this.#call.records?.operations() ?? []);
     if (operations.length === 0) return attempt.commit(operations);
-    this.#caller?.checkKeys(operations);
+    noteInheritedWrite(this.#inherited, operations);
     if (this.#isolation !== 'serializable') {
       operations.push(...(this.#latest?.writes.fences ?? []).map(fenceWrite));
     }
     const send = () => sendCommit(this.#sending, () => attempt.commit(operations));
     return this.#store.order.commit(operations, send);
   }
+}
+
+function spoiledItself(): ThemisError {
+  const message =
+    'Work that the callback of a transaction starts keeps writing its keys through the database. ' +
+    'Those writes have taken effect, and the transaction wrote nothing. Pass tx to that work.';
+  return new ThemisError('THEMIS_TRANSACTION_NESTED', message);
 }
 
 /** Reads an entry by one call, or in a transaction. The callback of another one may call it. */
@@ -317,8 +304,8 @@ export function readEntry<K, V>(
   const options = ownOptions(given);
   const kept = keptKey(db, key, options);
   const run = (attempt: Attempt) => {
-    const scope = new CallbackScope(transactions, attempt, null);
     const writes = new CallbackWrites(attempt, clock, arbitration);
+    const scope = new CallbackScope(transactions, attempt, writes, null);
     const tx = new Transaction(db, { scope, writes, isolation: 'serializable' });
     return tx.getEntry(kept(), options);
   };

@@ -17,8 +17,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { levelOf, meantBy, type Sublevel } from '../level/index.js';
-import type { CallbackScope } from './callback-scopes.js';
+import { type CallbackScope, levelOf, meantBy, type Sublevel } from '../level/index.js';
 import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
 

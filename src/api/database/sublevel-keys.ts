@@ -36,8 +36,6 @@ export class SublevelKeys {
   /** A store recognizes joins and conditions by their identity. */
   readonly #joins = new WeakMap<StampedJoin, StampedJoin>();
   readonly #conditions = new WeakMap<QueryCondition, QueryCondition>();
-  /** The stored form of each conditional write, which the order recognizes by its identity. */
-  readonly #conditional = new WeakMap<readonly HasKey[], HasKey[]>();
 
   constructor(sublevel: string) {
     this.prefix = `!${sublevel.replaceAll('/', '!!')}!`;
@@ -67,17 +65,7 @@ export class SublevelKeys {
 
   /** Throws as `written`. */
   operations<T extends HasKey>(operations: readonly T[]): T[] {
-    const stored = operations.map((one) => ({ ...one, key: this.written(one.key) }));
-    const known = this.#conditional.get(operations);
-    // The writer may have replaced an operation in its array.
-    return known === undefined ? stored : Object.assign(known as T[], stored);
-  }
-
-  /** `unprefixed` for a conditional write. `operations` maps the result back to the same array. */
-  conditional<T extends HasKey>(stored: readonly T[]): T[] {
-    const own = this.unprefixed(stored);
-    this.#conditional.set(own, stored as T[]);
-    return own;
+    return operations.map((one) => ({ ...one, key: this.written(one.key) }));
   }
 
   unprefixed<T extends HasKey>(stored: readonly T[]): T[] {

@@ -160,7 +160,7 @@ function orderIn(keys: SublevelKeys, order: WriteOrder): WriteOrder {
   return view<WriteOrder>({
     writeIf: (call, write) =>
       order.writeIf({ ...call, operations: keys.operations(call.operations) }, (ready) =>
-        write(keys.conditional(ready)),
+        write(keys.unprefixed(ready)),
       ),
     joinable: (key) => order.joinable(stored(key)),
     reserve: (scope, bytes) =>
@@ -285,6 +285,8 @@ function attemptIn(keys: SublevelKeys, attempt: Attempt): Attempt {
     iterate: (range) => keys.cursor(attempt.iterate(keys.range(range))),
     query: (given, visitor) => attempt.query?.(keys.query(given), keys.visitor(visitor)) ?? false,
     write: (operations, bytes) => attempt.write(keys.operations(operations), bytes),
+    withoutWrites: (read) => attempt.withoutWrites(read),
+    runAgain: () => attempt.runAgain(),
     touched: () => {
       const byShard = Array.from(attempt.touched?.() ?? []);
       return new Map(byShard.map(([shard, reads]) => [shard, readsIn(keys.prefix, reads)]));

@@ -309,7 +309,11 @@ export class ThemisSublevel<Parent, K, V>
     options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
     // The update goes through this level, so that its hooks run.
-    return this.#root.transaction(updating(this, key, change, options), options);
+    const callback = updating(this, key, change, options);
+    if (this.status !== 'opening') return this.#root.transaction(callback, options);
+    // The sublevel may have deferred earlier writes, which this one must not overtake.
+    const own = ownOptions(options);
+    return this.deferAsync(() => this.#root.transaction(callback, own), { signal: own?.signal });
   }
 
   async increment(key: K, by?: number, given?: IncrementOptions): Promise<number> {

@@ -33,6 +33,7 @@ import {
   type AnyLevel,
   asNoCounter,
   builtInOf,
+  type CallbackScope,
   callOptions,
   incrementRefused,
   isHooked,
@@ -54,7 +55,6 @@ import {
   withoutIndex,
 } from '../level/index.js';
 import { type PendingCall, runChange } from './call-order.js';
-import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, IncrementOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
 import { checkIncrement } from './increment-options.js';
@@ -337,7 +337,9 @@ export class Transaction<K = string, V = string> {
     }
     this.#run.writes.requireLease(options);
     const old = await this.#resuming(this.#get(key(), options));
-    const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
+    const value = await (call === undefined
+      ? change(old)
+      : runChange(call, () => this.#run.scope.run(change, old)));
     if (value === undefined) {
       // A function that calls `tx` may have written the key itself.
       if (typeof old === 'object' && !call?.inner.length) {
@@ -481,6 +483,6 @@ export function updating<K, V, T extends V | undefined>(
   const kept = keptKey(level, key, options);
   const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>, run = change): Promise<T> =>
     tx.in(level)[soleUpdate](kept, run, options);
-  update[soleUpdate] = { level, key: kept, change, apply: update };
+  update[soleUpdate] = { level, key: kept, change, options, apply: update };
   return update;
 }

@@ -1,17 +1,28 @@
 /**
- * Group commit for `db.update`. Updates that are called during an update of their key wait, and
- * then run in one transaction, in call order. No update waits for another's slow `change`.
+ * Gives `db.update` the call order of `db.put`, and group commit. An update latches its key like a
+ * conditional write. Updates that wait for that latch, with no other call on the key between them,
+ * form a group, and run in one transaction, in call order.
  */
 import { AsyncResource } from 'node:async_hooks';
 import { nameOf } from '../../protocols/transaction/index.js';
-import { codeOf, Deferred } from '../../runtime/base/index.js';
+import { codeOf, Deferred, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { excuse } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { type AnyLevel, isOptions, storedKey } from '../level/index.js';
+import type { JoinWrite } from '../../store/writes/index.js';
+import {
+  type AnyLevel,
+  inContextOf,
+  isListened,
+  isOptions,
+  optionsOf,
+  ownStoredKey,
+} from '../level/index.js';
 import type { UpdateOptions } from './entry-methods.js';
+import { afterSentWrites, runOrdered } from './ordered-call.js';
 
 type ChangeValue = (value: unknown) => unknown;
+type UpdatedStore = Pick<PublicStore, 'order' | 'pins' | 'transactions'>;
 type Transact = (callback: (tx: unknown) => Promise<unknown>) => Promise<unknown>;
 
 /** A call of `db.update`. */
@@ -19,117 +30,146 @@ export interface SoleUpdate {
   readonly level: AnyLevel;
   readonly key: () => unknown;
   readonly change: ChangeValue;
+  readonly options: UpdateOptions;
   /** Makes the update in a transaction, with a wrapper of `change`. */
   readonly apply: (tx: unknown, change: ChangeValue) => Promise<unknown>;
 }
 
-/** A condition, lease, signal or budget would apply to the whole group. */
-const groupedOptions = new Set(['keyEncoding', 'valueEncoding', 'ttlMs']);
-const slow = Symbol('slow');
-
-/** The name of the key; undefined for an update that needs its own transaction. */
-export function groupedKey({ level, key, change }: SoleUpdate, options: UpdateOptions) {
-  if (typeof change !== 'function' || !isOptions(options)) return undefined;
-  if (!Object.keys(options).every((name) => groupedOptions.has(name))) return undefined;
-  try {
-    return nameOf(storedKey(level, key(), options.keyEncoding));
-  } catch {
-    // Its transaction reports the invalid key.
-    return undefined;
-  }
-}
-
-interface WaitingUpdate extends SoleUpdate {
-  /** The caller's async context, for `change`. */
+interface GroupMember {
+  readonly update: SoleUpdate;
+  /** Makes the update in a transaction of its own. */
+  readonly runAlone: () => Promise<unknown>;
+  /** The caller's async context, for `change` and the hooks. */
   readonly context: AsyncResource;
   readonly result: Deferred<unknown>;
 }
 
-/** Invariant: a key is in `#waiting` while a transaction runs that later updates wait for. */
-export class UpdateGroups {
-  readonly #store: Pick<PublicStore, 'pins' | 'calls'>;
-  readonly #transact: Transact;
-  readonly #waiting = new Map<string, WaitingUpdate[]>();
+interface OpenGroup {
+  readonly members: GroupMember[];
+  readonly join: JoinWrite;
+}
 
-  constructor(store: Pick<PublicStore, 'pins' | 'calls'>, transact: Transact) {
+/** A condition, lease, signal or budget would apply to the whole group. */
+const groupedOptions = new Set(['keyEncoding', 'valueEncoding', 'ttlMs']);
+
+/** Null for an invalid key, which its transaction reports. */
+export function updatedKey({ level, key, options }: SoleUpdate): Uint8Array | null {
+  try {
+    return ownStoredKey(level, key(), optionsOf(options).keyEncoding);
+  } catch {
+    return null;
+  }
+}
+
+/** A listener gets the event of a transaction in the context of one caller. */
+function mayShare({ level, change, options }: SoleUpdate): boolean {
+  if (typeof change !== 'function' || !isOptions(options) || isListened(level)) return false;
+  return Object.keys(options).every((name) => groupedOptions.has(name));
+}
+
+/** Invariant: a group is in `#open` until its latch is granted, or a newer group replaces it. */
+export class UpdateGroups {
+  readonly #store: UpdatedStore;
+  readonly #transact: Transact;
+  readonly #open = new Map<string, OpenGroup>();
+
+  constructor(store: UpdatedStore, transact: Transact) {
     this.#store = store;
     this.#transact = transact;
   }
 
-  run(name: string, update: SoleUpdate): Promise<unknown> {
-    const waiting = this.#waiting.get(name);
-    if (waiting === undefined) return this.#runFirst(name, update);
-    // The limits of transactions take over.
-    if (waiting.length >= limits.transactionsWaitingMax) return this.#runAlone(update);
-    const result = new Deferred<unknown>();
-    waiting.push({ ...update, context: new AsyncResource('ThemisUpdate'), result });
-    return result.promise;
-  }
-
-  #runAlone({ apply, change }: SoleUpdate): Promise<unknown> {
-    return this.#transact((tx) => apply(tx, change));
-  }
-
-  #runFirst(name: string, { apply, change }: SoleUpdate): Promise<unknown> {
-    const waiting: WaitingUpdate[] = [];
-    this.#waiting.set(name, waiting);
-    let isReleased = false;
-    const release = (): void => {
-      if (!isReleased && waiting.length === 0) this.#waiting.delete(name);
-      else if (!isReleased) void this.#runWaiting(name, waiting);
-      isReleased = true;
-    };
-    const watched: ChangeValue = (value) => {
-      const result = change(value);
-      if (typeof Object(result).then === 'function') void this.#store.pins.nextTurn().then(release);
-      return result;
-    };
-    const ended = this.#transact((tx) => apply(tx, watched));
-    ended.then(release, release);
-    return ended;
-  }
-
-  async #runWaiting(name: string, waiting: WaitingUpdate[]): Promise<void> {
-    // The callers of the last group call again within a tick, and join the next group.
-    for (await this.#store.pins.nextTurn(); waiting.length > 1; await this.#store.pins.nextTurn()) {
-      await this.#commit(new Set(waiting.splice(0, limits.updatesOfCommitMax)), waiting);
+  /** Throws THEMIS_OVERLOADED. */
+  run(key: Uint8Array, update: SoleUpdate, runAlone: () => Promise<unknown>): Promise<unknown> {
+    if (this.#store.order.isNext([key]) || !mayShare(update)) {
+      return this.#inOrder(key, update, runAlone);
     }
-    this.#waiting.delete(name);
-    for (const last of waiting) resume(last, () => this.#runFirst(name, last));
+    const context = new AsyncResource('ThemisUpdate');
+    const member = { update, runAlone, context, result: new Deferred<unknown>() };
+    const group = this.#open.get(nameOf(key));
+    const leave = group?.join() ?? null;
+    if (leave === null) this.#beginGroup(key, member);
+    else {
+      group?.members.push(member);
+      member.result.promise.then(leave, leave);
+    }
+    return member.result.promise;
   }
 
-  /** Never rejects. A `change` that throws fails only its update, after the commit. */
-  async #commit(group: Set<WaitingUpdate>, later: WaitingUpdate[]): Promise<void> {
-    const results = new Map<WaitingUpdate, Promise<unknown>>();
-    const change = async (update: WaitingUpdate, value: unknown): Promise<unknown> => {
-      const result = (async () => update.context.runInAsyncScope(update.change, null, value))();
-      const settled = result.catch((error: unknown) => excuse(Object(error)));
-      results.set(update, result);
-      const first = await Promise.race([settled, this.#store.pins.nextTurn().then(() => slow)]);
-      if (first !== slow) return first;
-      // It runs again, as after a conflict. The empty transaction puts a timeout on this run.
-      group.delete(update);
-      resume(update, () => this.#transact(() => settled).then(() => this.#runAlone(update)));
-      return undefined;
+  #inOrder<T>(key: Uint8Array, { level, options }: SoleUpdate, work: () => Promise<T>): Promise<T> {
+    const { signal } = optionsOf(options);
+    const run = () => afterSentWrites(this.#store, { level, key, signal }, work);
+    const write = { scope: [key], bytes: key.length };
+    return runOrdered(this.#store.order, { group: null, write, signal, run });
+  }
+
+  #beginGroup(key: Uint8Array, first: GroupMember): void {
+    const members = [first];
+    const { order, pins } = this.#store;
+    const name = nameOf(key);
+    const close = (): void => {
+      if (this.#open.get(name)?.members === members) this.#open.delete(name);
     };
+    const run = async (): Promise<void> => {
+      // The callers of the updates before call again within a tick, and join this group.
+      await pins.nextTurn();
+      close();
+      await this.#runAll(members);
+      await pins.nextTurn();
+    };
+    this.#inOrder(key, first.update, run).catch((error: unknown) => {
+      close();
+      for (const { result } of members) result.reject(error);
+    });
+    this.#open.set(name, { members, join: order.joinable(key) });
+  }
+
+  /** Rejects in an outage, in which the remaining updates would time out one by one. */
+  async #runAll(members: readonly GroupMember[]): Promise<void> {
+    for (let next = 0; next < members.length; ) {
+      next += await this.#commit(members.slice(next, next + limits.updatesOfCommitMax));
+      this.#store.order.progressed();
+    }
+  }
+
+  /**
+   * Runs the first updates in one transaction, and returns their number. A `change` that throws
+   * fails only its update. One that outlasts the tick is the last, so that they share no timeout.
+   */
+  async #commit(members: readonly GroupMember[]): Promise<number> {
+    let results: Promise<unknown>[] = [];
     let isSent = false;
+    const applyAll = async (tx: unknown): Promise<void> => {
+      [results, isSent] = [[], false];
+      const own = results;
+      let isLate = false;
+      for (const { update, context } of members) {
+        const change: ChangeValue = (value) => {
+          if (own.length === 0) void this.#store.pins.nextTurn().then(() => (isLate = true));
+          const result = (async () => update.change(value))();
+          own.push(result);
+          return result.catch((error: unknown) => excuse(Object(error)));
+        };
+        await inContextOf(context, () => update.apply(tx, change));
+        if (isLate) break;
+      }
+      isSent = own === results;
+    };
     try {
-      await this.#transact(async (tx) => {
-        isSent = false;
-        for (const update of group) await update.apply(tx, (value) => change(update, value));
-        isSent = true;
-      });
-      for (const update of group) update.result.resolve(results.get(update));
+      await this.#transact(applyAll);
     } catch (error) {
-      // One update may have caused a refusal. In an outage, the groups would time out one by one.
-      const isRefused = !isSent || codeOf(error)?.endsWith('_TOO_LARGE');
-      if (!isRefused) for (const { result } of group) result.reject(error);
-      const retried = [...(isRefused ? group : []), ...later.splice(0)];
-      for (const update of retried) resume(update, () => this.#runAlone(update));
+      const code = codeOf(error);
+      if (code === 'THEMIS_UNAVAILABLE' || (isSent && !code?.endsWith('_TOO_LARGE'))) throw error;
+      // One update may have caused the refusal.
+      for (const member of members) await runAlone(member);
+      return members.length;
     }
+    for (const [at, result] of results.entries()) {
+      must(members[at], 'each result has its update').result.resolve(result);
+    }
+    return results.length;
   }
 }
 
-function resume({ context, result }: WaitingUpdate, run: () => Promise<unknown>): void {
-  result.resolve(context.runInAsyncScope(run));
+async function runAlone({ context, result, runAlone }: GroupMember): Promise<void> {
+  await context.runInAsyncScope(async () => runAlone()).then(result.resolve, result.reject);
 }

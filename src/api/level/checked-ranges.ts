@@ -1,5 +1,4 @@
 /** Makes scans and clears wait for the check of their bounds' types: see bound-types.ts. */
-import type { Attempt } from '../../protocols/transaction/index.js';
 import { isThemisError, type KeyRange } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -12,7 +11,7 @@ type Keys = Parameters<BoundCheck>[0];
  * Reads committed keys, so that the check causes no conflict. Before a refusal it reads again in
  * the transaction, whose own writes may have the type.
  */
-export function checkBounds(check: BoundCheck, committed: Keys, attempt?: Attempt): Promise<void> {
+export function checkBounds(check: BoundCheck, committed: Keys, attempt?: Keys): Promise<void> {
   return check(committed).catch((error: unknown) => {
     if (attempt === undefined || !isThemisError(error, 'THEMIS_CONFIG_INVALID')) throw error;
     return check(attempt);

@@ -113,9 +113,9 @@ export class Increments {
     const hooks = { notBefore, beforeSend: <T>(operations: T) => operations };
     const operations = [{ type: 'put', key: call.key, value: noValue }] as const;
     const sums = new Map<GroupMember, number>();
-    const written = order.writeIf({ operations, hooks }, (own) => {
+    const written = order.writeIf({ operations, hooks }, () => {
       close();
-      return this.#sendGroup(members, own as TransactionOperation[], sums);
+      return this.#sendGroup(members, sums);
     });
     this.#open.set(name, { first: call, members, join: order.joinable(call.key), total: call.by });
     // The callers resume after the release of the latch, so their next calls need not wait.
@@ -132,11 +132,7 @@ export class Increments {
   }
 
   /** Rejects unless a member has written: only then may the group replace a running stream. */
-  async #sendGroup(
-    all: readonly GroupMember[],
-    operations: TransactionOperation[],
-    sums: Map<GroupMember, number>,
-  ): Promise<void> {
+  async #sendGroup(all: readonly GroupMember[], sums: Map<GroupMember, number>): Promise<void> {
     let failure: unknown;
     const fail = ({ result }: GroupMember, error: unknown): void => {
       failure = error;
@@ -155,7 +151,7 @@ export class Increments {
       const [first] = some;
       if (first === undefined) return;
       const total = some.reduce((sum, { call }) => sum + call.by, 0);
-      const outcome = await this.#send(timedIncrement(first.call, total, this.#clock), operations);
+      const outcome = await this.#send(timedIncrement(first.call, total, this.#clock));
       if (typeof outcome === 'number') {
         let sum = outcome - total;
         for (const member of some) {
@@ -173,21 +169,18 @@ export class Increments {
     if (sums.size === 0) throw failure;
   }
 
-  /** The commit must carry `operations`, by which the order recognizes a conditional write. */
-  async #send(increment: Increment, operations: TransactionOperation[]): Promise<IncrementOutcome> {
+  async #send(increment: Increment): Promise<IncrementOutcome> {
     const outcome = await this.#store.incrementAtLeader?.(increment);
     if (outcome !== undefined && outcome !== null) return outcome;
-    let isRefused = false;
+    let operations: TransactionOperation[] = [];
     const run = async (attempt: Attempt): Promise<IncrementOutcome> => {
       const { key } = increment;
       const stored = await attempt.get(key).catch(asNoCounter);
       const planned = planIncrement(increment, stored, attempt.expiryOf(key));
-      isRefused = typeof planned === 'string';
-      if (typeof planned === 'string') return planned;
-      operations[0] = planned.put;
-      return planned.sum;
+      operations = typeof planned === 'string' ? [] : [planned.put];
+      return typeof planned === 'string' ? planned : planned.sum;
     };
-    const commit = (attempt: Attempt) => attempt.commit(isRefused ? [] : operations);
+    const commit = (attempt: Attempt) => attempt.commit(operations);
     return runOwnTransaction(this.#store.transactions, { run, commit });
   }
 }

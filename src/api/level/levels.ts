@@ -133,6 +133,11 @@ export function isHooked(level: AnyLevel | null): boolean {
   return hasHook || level.listenerCount('write') > 0 || isHooked(parentOf(level));
 }
 
+/** Whether a listener of `write` would see a write of this level. */
+export function isListened(level: AnyLevel | null): boolean {
+  return level !== null && (level.listenerCount('write') > 0 || isListened(parentOf(level)));
+}
+
 const noBytes = Buffer.alloc(0);
 
 /** `isLocal`: with the prefix of this level only, as its parent takes the key. */

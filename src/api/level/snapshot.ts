@@ -3,6 +3,8 @@ import { AbstractSnapshot } from 'abstract-level';
 import { invalid } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { SnapshotPin } from '../../store/scans/index.js';
+import type { CallbackScope } from './callback-scopes.js';
+import { callerScope } from './calls-beside-tx.js';
 
 /** abstract-level's types leave out the constructor's options. */
 const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;
@@ -14,6 +16,8 @@ export class ThemisSnapshot extends Snapshot {
    * to `since`.
    */
   readonly version: number;
+  /** @internal The run of the callback that has taken it; its reads join that run while it lasts. */
+  readonly takenBy: CallbackScope | null;
   readonly #store: PublicStore;
   readonly #pin: SnapshotPin;
 
@@ -23,6 +27,7 @@ export class ThemisSnapshot extends Snapshot {
     super(options);
     this.#store = store;
     this.version = version;
+    this.takenBy = callerScope(store.transactions);
     this.#pin = store.pins.grant({ kind: 'snapshot' }, () => this.close());
   }
 

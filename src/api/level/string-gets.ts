@@ -6,6 +6,8 @@
 import { ScratchBytes, utf8Bytes } from '../../runtime/base/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { EncodedValue, PublicStore } from '../../store/contract/index.js';
+import { inheritedScope } from './callback-scopes.js';
+import { callerScope } from './calls-beside-tx.js';
 import { throwWithCaller } from './coded-errors.js';
 import { decodeError } from './decode-errors.js';
 import type { Decoder } from './entry-form.js';
@@ -24,8 +26,10 @@ export class StringGets {
     this.#decoder = decoder;
   }
 
-  get(key: string): Promise<unknown> {
+  /** Null for a get that a transaction has to know of. */
+  get(key: string): Promise<unknown> | null {
     const store = this.#store;
+    if (callerScope(store.transactions) ?? inheritedScope(store.transactions)) return null;
     const calls = this.#calls;
     try {
       const beganMs = calls.begin(kinds.read);

@@ -13,7 +13,10 @@ export interface SagaDatabase<Tx> {
   update<T>(work: (records: SagaRecords) => Promise<T>): Promise<T>;
   /** Like `update`, but `withTx` runs a user's callback in the same transaction. */
   transaction<T>(
-    work: (records: SagaRecords, withTx: <R>(callback: (tx: Tx) => R) => R) => Promise<T>,
+    work: (
+      records: SagaRecords,
+      withTx: <R>(callback: (tx: Tx) => Promise<R> | R) => Promise<R> | R,
+    ) => Promise<T>,
     options?: StepTransactionOptions,
   ): Promise<T>;
   /** Records whose keys have this prefix, in key order. */

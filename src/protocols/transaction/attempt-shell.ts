@@ -56,7 +56,8 @@ export interface Deadlines {
 export const noDeadlines: Deadlines = { beforeMs: undefined, held: new Map() };
 
 export abstract class AttemptShell implements Attempt {
-  protected readonly writes = new WriteSet();
+  /** A read consults them only within its call. */
+  protected writes = new WriteSet();
   /** The operations that were given to `commit`. */
   protected committed: readonly TransactionOperation[] = [];
   /** The earliest expiry among the values that were read; infinite for none. */
@@ -108,6 +109,20 @@ export abstract class AttemptShell implements Attempt {
       this.writes.add(bytes === 'stable' ? operation : copied(operation));
       if (operation.type === 'put') this.#starts?.put(nameOf(operation.key));
     }
+  }
+
+  withoutWrites<T>(read: () => T): T {
+    const [writes, starts] = [this.writes, this.#starts];
+    [this.writes, this.#starts] = [new WriteSet(), null];
+    try {
+      return read();
+    } finally {
+      [this.writes, this.#starts] = [writes, starts];
+    }
+  }
+
+  runAgain(): void {
+    if (this.isOpen) this.conflicted(writeConflict());
   }
 
   /**
@@ -252,6 +267,11 @@ export abstract class AttemptShell implements Attempt {
     }
     return touched;
   }
+}
+
+export function writeConflict(cause?: unknown): ThemisError {
+  const message = 'A concurrent write conflicted; the transaction has to run again.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
 }
 
 export function endedError(): ThemisError {

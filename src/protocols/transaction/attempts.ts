@@ -51,11 +51,6 @@ export function writesByShard<T extends { readonly key: Uint8Array }>(
   });
 }
 
-export function writeConflict(cause?: unknown): ThemisError {
-  const message = 'A concurrent write conflicted; the transaction has to run again.';
-  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
-}
-
 /** Shards log their parts of a commit after it is acknowledged, each at an index of its own. */
 export function noSingleVersion(): ThemisError {
   const message =

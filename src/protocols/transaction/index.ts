@@ -28,13 +28,18 @@
  * May import: base, config, io, telemetry, codec, state.
  */
 
-export { type AttemptDeps, AttemptShell, type Deadlines, endedError } from './attempt-shell.js';
+export {
+  type AttemptDeps,
+  AttemptShell,
+  type Deadlines,
+  endedError,
+  writeConflict,
+} from './attempt-shell.js';
 export {
   type Attempts,
   noSingleVersion,
   type RunningAttempt,
   versionLost,
-  writeConflict,
   writesByShard,
   writtenKeys,
 } from './attempts.js';
@@ -67,6 +72,7 @@ export {
   keyOf,
   keySpan,
   nameOf,
+  overlaps,
   rangeOf,
   spanOf,
 } from './common/key-span.js';

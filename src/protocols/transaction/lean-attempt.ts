@@ -124,6 +124,14 @@ export abstract class LeanAttempt implements Attempt {
     return this.isOpen && (this.upgrade().query?.(query, visitor) ?? false);
   }
 
+  withoutWrites<T>(read: () => T): T {
+    return this.upgrade().withoutWrites(read);
+  }
+
+  runAgain(): void {
+    this.upgrade().runAgain();
+  }
+
   touched(): Map<number, Reads> {
     return this.upgrade().touched();
   }

@@ -6,8 +6,7 @@
 
 import { Deferred, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
-import { AttemptShell } from './attempt-shell.js';
-import { writeConflict } from './attempts.js';
+import { AttemptShell, writeConflict } from './attempt-shell.js';
 import { defaultProtocol } from './commit-protocol.js';
 import type { ProtocolName } from './common/cross-shard-commit.js';
 import { type KeySpan, nameOf } from './common/key-span.js';

@@ -25,13 +25,12 @@ import {
   type StateQuery,
   type StoreCursor,
 } from '../../storage/state/index.js';
-import { type AttemptDeps, AttemptShell, noDeadlines } from './attempt-shell.js';
+import { type AttemptDeps, AttemptShell, noDeadlines, writeConflict } from './attempt-shell.js';
 import {
   type Attempts,
   type LeanRead,
   noSingleVersion,
   type RunningAttempt,
-  writeConflict,
   writesByShard,
   writtenKeys,
 } from './attempts.js';

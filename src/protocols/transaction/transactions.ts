@@ -29,6 +29,10 @@ export interface Attempt {
   query?(query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean>;
   /** Copies the bytes, unless they are `stable`: nobody changes them afterwards. */
   write(operations: readonly TransactionOperation[], bytes?: 'stable'): void;
+  /** The reads that `read` begins find none of the attempt's writes. */
+  withoutWrites<T>(read: () => T): T;
+  /** Ends the attempt as a conflict does. */
+  runAgain(): void;
   /** The keys and ranges that it has read or written, by shard. */
   touched?(): Map<number, Reads>;
   /**

@@ -90,6 +90,8 @@ function unchangingAttempt(attempt: Attempt): Attempt {
     versionOf: (key) => attempt.versionOf(key),
     expiryOf: (key) => attempt.expiryOf(key),
     iterate: (range) => attempt.iterate(range),
+    withoutWrites: (read) => attempt.withoutWrites(read),
+    runAgain: () => attempt.runAgain(),
     write: (operations) => attempt.write(operations),
     commit: (operations) => (operations.length === 0 ? attempt.commit(operations) : refuse()),
   };

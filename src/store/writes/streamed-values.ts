@@ -10,6 +10,8 @@ import { assert, Waiters } from '../../runtime/base/index.js';
 
 /** Invariant: once replaced, a value stays replaced. */
 export class StreamedValue {
+  /** True while an earlier call of the key has yet to commit. */
+  isBehindCommit = false;
   /** Later writes of the key without an outcome. */
   #undecided = 0;
   #isReplaced = false;
@@ -53,8 +55,11 @@ export class StreamedValues {
     return this.#values.size > 0 && this.#values.has(nameOf(key));
   }
 
-  begin(key: Uint8Array): StreamedValue {
+  /** `earlier` resolves when the earlier calls of the key that commit a transaction have ended. */
+  begin(key: Uint8Array, earlier: Promise<void> | null): StreamedValue {
     const value = new StreamedValue();
+    value.isBehindCommit = earlier !== null;
+    void earlier?.then(() => (value.isBehindCommit = false));
     const name = nameOf(key);
     const others = this.#values.get(name);
     if (others === undefined) this.#values.set(name, [value]);
@@ -67,6 +72,13 @@ export class StreamedValues {
     const left = (this.#values.get(name) ?? []).filter((one) => one !== value);
     if (left.length === 0) this.#values.delete(name);
     else this.#values.set(name, left);
+  }
+
+  /** `written` for a commit, whose call may be older than a stream. */
+  committed(keys: readonly Uint8Array[], committed: Promise<unknown>): void {
+    if (this.#values.size === 0) return;
+    const values = keys.flatMap((key) => this.#values.get(nameOf(key)) ?? []);
+    for (const value of values) if (!value.isBehindCommit) value.laterWrite(committed);
   }
 
   /** Registers a write of these keys as later than their streams, or than those before `until`. */

@@ -116,7 +116,10 @@ export class MortalDatabase implements SagaDatabase<Tx> {
   }
 
   transaction<T>(
-    work: (records: SagaRecords, withTx: <R>(callback: (tx: Tx) => R) => R) => Promise<T>,
+    work: (
+      records: SagaRecords,
+      withTx: <R>(callback: (tx: Tx) => Promise<R> | R) => Promise<R> | R,
+    ) => Promise<T>,
   ): Promise<T> {
     return this.#write(() => this.#database.transaction(work));
   }

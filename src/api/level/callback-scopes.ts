@@ -1,0 +1,245 @@
+/**
+ * Tells which code belongs to the callback of a transaction. There are three signs:
+ *
+ *   current    up to the callback's first `await`, and from each `await` of `tx` up to the next
+ *   awaited    the callback awaits the code, through any number of async functions
+ *   inherited  the code has the callback's async context
+ *
+ * Neither of the last two is proof: a callback may await the promise of another request, and a
+ * shared queue may run the job of another request in its context. So a call is the callback's *own*
+ * if it is inherited, and also current or awaited. For a run that has got no context
+ * (rationed-context.ts), current or awaited is enough.
+ */
+
+import type { AsyncResource } from 'node:async_hooks';
+import {
+  type Attempt,
+  endedError,
+  type KeySpan,
+  type Transactions,
+} from '../../protocols/transaction/index.js';
+import { harmless } from '../../runtime/base/index.js';
+import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
+import { RationedContext } from './rationed-context.js';
+
+const tick = Promise.resolve();
+const ignore = (): void => undefined;
+
+export const callbackContext = new RationedContext<CallbackScope>();
+const awaiting = new AwaitingOwners<CallbackScope>();
+let current: CallbackScope | null = null;
+/** Runs without a context that wait for something other than `tx`. Only these cost others a trace. */
+let runsAway = 0;
+
+const leave = (): void => {
+  current = null;
+};
+
+/** A call of `tx` that has its result. */
+interface ReadyCall {
+  readonly enter: () => void;
+  readonly settle: (result: never) => void;
+  readonly result: unknown;
+}
+
+let readyCalls: ReadyCall[] = [];
+
+/**
+ * Settling a promise queues its continuations back to back, here after a microtask that enters
+ * their scope. The calls of all transactions share one microtask that leaves the last scope.
+ */
+function settleReadyCalls(): void {
+  const calls = readyCalls;
+  readyCalls = [];
+  for (const { enter, settle, result } of calls) {
+    void tick.then(enter);
+    settle(result as never);
+  }
+  void tick.then(leave);
+}
+
+/** The innermost scope, of any store, whose own call is running. */
+export function ownScope(): CallbackScope | null {
+  const inherited = callbackContext.value;
+  const mayBeAwaited = runsAway > 0 || inherited?.attempt.isOpen === true;
+  const scope = current ?? (mayBeAwaited ? awaiting.nearest() : null);
+  return scope?.hasContext === true && scope !== inherited ? null : scope;
+}
+
+/** The open scope of this store whose context the running code has. */
+export function inheritedScope(transactions: Transactions): CallbackScope | null {
+  const scope = callbackContext.value?.ofStore(transactions) ?? null;
+  // The callbacks of this program make calls that only a context shows.
+  if (scope !== null) callbackContext.liftRation();
+  return scope;
+}
+
+/** Runs a part of a callback in the async context of another caller, and still in its scope. */
+export function inContextOf<T>(caller: AsyncResource, work: () => T): T {
+  const scope = callbackContext.value;
+  return caller.runInAsyncScope(scope ? () => callbackContext.run(scope, work, undefined) : work);
+}
+
+/** What the calls beside `tx` need of the writes of its run. */
+export interface RunWrites {
+  /** Fails the transaction, also if the callback catches the error. */
+  refuse(error: unknown): void;
+  /** Makes the commit wait. */
+  addPending(work: Promise<void>): Promise<void>;
+  /** The callback has read these keys without the run's writes. */
+  noteStoredRead(keys: readonly Uint8Array[]): void;
+}
+
+interface ClosableIterator {
+  all(options?: object): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+/**
+ * Invariants: a scope is current only while its callback, or a continuation of its calls, runs. It
+ * has a frame from `begin` to `end`, and counts in `runsAway` exactly while `#isAway`.
+ */
+export class CallbackScope {
+  readonly transactions: Transactions;
+  readonly attempt: Attempt;
+  readonly writes: RunWrites;
+  readonly outer: CallbackScope | null;
+  hasContext = false;
+  /** The last error that a method of `tx` gave to the callback. */
+  failure: unknown = null;
+  /** What was written in its context by calls that are not its own; null for nothing. */
+  inheritedWrites: KeySpan[] | null = null;
+  /** The iterators that nobody has closed. Null until the first, which most runs never have. */
+  #iterators: Set<ClosableIterator> | null = null;
+  #frame: OwnFrame<CallbackScope> | null = null;
+  /** The callback and the functions of its updates, while they wait; and the calls of `tx`. */
+  #waitingFunctions = 0;
+  #pendingCalls = 0;
+  #isAway = false;
+
+  constructor(
+    transactions: Transactions,
+    attempt: Attempt,
+    writes: RunWrites,
+    outer: CallbackScope | null,
+  ) {
+    this.transactions = transactions;
+    this.attempt = attempt;
+    this.writes = writes;
+    this.outer = outer;
+  }
+
+  /** This scope or one around it, if it is open and of this store. */
+  ofStore(transactions: Transactions): CallbackScope | null {
+    if (this.transactions === transactions && this.attempt.isOpen) return this;
+    return this.outer?.ofStore(transactions) ?? null;
+  }
+
+  begin(needsContext: boolean): void {
+    this.#frame = awaiting.take(this);
+    this.hasContext = callbackContext.admit(needsContext);
+  }
+
+  /** Calls the callback, or another function of the application that belongs to it. */
+  run<Argument, T>(
+    callback: (argument: Argument) => Promise<T> | T,
+    argument: Argument,
+  ): Promise<T> | T {
+    const frame = this.#frame;
+    if (frame === null) return callback(argument);
+    const before = current;
+    current = this;
+    try {
+      const result = this.hasContext
+        ? callbackContext.run(this, callback, argument)
+        : callback(argument);
+      if (!(result instanceof Promise)) return result;
+      this.#count(1, 0);
+      return frame.await(result, () => this.#count(-1, 0));
+    } finally {
+      current = before;
+    }
+  }
+
+  /** Idempotent. Work that the callback has left running is no part of it. */
+  end(): void {
+    if (this.#frame === null) return;
+    awaiting.release(this.#frame, this.#waitingFunctions > 0);
+    this.#frame = null;
+    this.#count(0, 0);
+    if (this.hasContext) callbackContext.leave();
+    this.#closeIterators();
+  }
+
+  /**
+   * Returns a promise for the outcome of `work`, whose continuations run in this scope.
+   *
+   * A rejection counts as handled: a conflict rejects calls that the callback has not awaited yet,
+   * and `db.transaction` learns of the conflict anyway.
+   */
+  resuming<T>(work: Promise<T>): Promise<T> {
+    this.#count(0, 1);
+    const outcome = new Promise<T>((resolve, reject) => {
+      work.then(
+        (value) => this.#settleSoon(resolve, value),
+        (error: unknown) => {
+          outcome.catch(ignore);
+          this.failure = error;
+          this.#settleSoon(reject, error);
+        },
+      );
+    });
+    return outcome;
+  }
+
+  /** `resuming` for a result that is known. */
+  resumingWith<T>(result: T): Promise<T> {
+    this.#count(0, 1);
+    return new Promise((resolve) => this.#settleSoon(resolve, result));
+  }
+
+  /** Makes `all` resume in this scope, and keeps the iterator until the end. */
+  track<T extends ClosableIterator>(iterator: T): T {
+    const { all, close } = iterator;
+    this.#iterators ??= new Set();
+    this.#iterators.add(iterator);
+    return Object.assign(iterator, {
+      all: (options?: object) => this.resuming(all.call(iterator, options)),
+      close: () => {
+        this.#iterators?.delete(iterator);
+        return close.call(iterator);
+      },
+    });
+  }
+
+  /**
+   * Closes the iterators that the callback has left open. Their levels would keep them for good.
+   * Later reads fail as all calls of this run do.
+   */
+  #closeIterators(): void {
+    for (const iterator of this.#iterators ?? []) {
+      iterator.close().catch(harmless('the cursor has closed with its attempt'));
+      const refuse = () => this.attempt.getMany([]).then(() => Promise.reject(endedError()));
+      Object.assign(iterator, { next: refuse, nextv: refuse, all: refuse });
+    }
+  }
+
+  #settleSoon<T>(settle: (result: T) => void, result: T): void {
+    if (readyCalls.length === 0) void tick.then(settleReadyCalls);
+    readyCalls.push({ enter: this.#enter, settle, result });
+  }
+
+  #count(functions: number, calls: number): void {
+    this.#waitingFunctions += functions;
+    this.#pendingCalls += calls;
+    const isUnseen = this.#frame !== null && !this.hasContext;
+    const isAway = isUnseen && this.#waitingFunctions > this.#pendingCalls;
+    if (isAway !== this.#isAway) runsAway += isAway ? 1 : -1;
+    this.#isAway = isAway;
+  }
+
+  readonly #enter = (): void => {
+    this.#count(0, -1);
+    current = this;
+  };
+}

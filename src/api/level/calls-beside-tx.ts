@@ -1,0 +1,143 @@
+/**
+ * What becomes of a call that a transaction's callback makes through the database instead of `tx`.
+ * See callback-scopes.ts for the terms.
+ *
+ *              read                                     write
+ *   own        the attempt answers it, without the      is refused, and fails the transaction
+ *              run's writes
+ *   inherited  the store answers it, and the callback   takes effect; the transaction fails once
+ *              runs again unless the attempt agrees     such writes have spoiled two of its runs
+ *
+ * An inherited call may be another request's, so it is never refused, delayed or answered otherwise.
+ */
+import {
+  type Attempt,
+  joined,
+  type KeySpan,
+  nameOf,
+  overlaps,
+  spanOf,
+  type Transactions,
+} from '../../protocols/transaction/index.js';
+import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type CallbackScope, inheritedScope, ownScope } from './callback-scopes.js';
+import { quotedKey } from './key-text.js';
+
+type Written = readonly { readonly key: Uint8Array }[] | KeyRange;
+export type AttemptReads = Pick<Attempt, 'get' | 'getMany' | 'iterate'>;
+type Found = Uint8Array | boolean | undefined;
+
+/** The open scope of this store whose own call is running. */
+export function callerScope(transactions: Transactions): CallbackScope | null {
+  return ownScope()?.ofStore(transactions) ?? null;
+}
+
+/**
+ * Call it at the start of each write; the list is empty if its keys are not known yet. Throws
+ * THEMIS_TRANSACTION_NESTED.
+ */
+export function checkWriteBeside(transactions: Transactions, written: Written): void {
+  const scope = callerScope(transactions);
+  if (scope !== null) refuseWrite(scope, written);
+  noteInheritedWrite(inheritedScope(transactions), written);
+}
+
+function refuseWrite(scope: CallbackScope, written: Written): never {
+  const key = Array.isArray(written) ? written[0]?.key : undefined;
+  const what = key === undefined ? 'makes a write or a transaction' : `writes ${quotedKey(key)}`;
+  const message =
+    `The callback of a transaction ${what} through the database; nothing was written. Use tx, ` +
+    'or tx.in(…) for a sublevel, a collection or a queue, and pass tx to helper functions.';
+  const error = new ThemisError('THEMIS_TRANSACTION_NESTED', message);
+  scope.writes.refuse(error);
+  throw error;
+}
+
+export function noteInheritedWrite(scope: CallbackScope | null, written: Written): void {
+  if (scope === null) return;
+  scope.inheritedWrites ??= [];
+  if (scope.inheritedWrites.length >= limits.batchOperationsMax) return;
+  if (!Array.isArray(written)) scope.inheritedWrites.push(spanOf(written as KeyRange));
+  else for (const { key } of written) scope.inheritedWrites.push(spanOfKey(nameOf(key)));
+}
+
+/** Whether an inherited write has hit a key that the run has read or written. */
+export function hasSpoiledItself({ attempt, inheritedWrites }: CallbackScope): boolean {
+  if (inheritedWrites === null) return false;
+  const touched = [...(attempt.touched?.().values() ?? [])];
+  const used = joined(
+    touched.flatMap(({ keys, spans }) => [...[...keys].map(spanOfKey), ...spans]),
+  );
+  return inheritedWrites.some((span) => overlaps(used, span));
+}
+
+function spanOfKey(name: string): KeySpan {
+  return { low: name, high: name };
+}
+
+/** The reads of a run as the database makes them: they find none of its writes. */
+export function storedReads({ attempt, writes }: CallbackScope): AttemptReads {
+  const getMany = (keys: readonly Uint8Array[], keysOnly?: boolean) => {
+    writes.noteStoredRead(keys);
+    return attempt.withoutWrites(() => attempt.getMany(keys, keysOnly));
+  };
+  return {
+    get: async (key) => (await getMany([key]))[0],
+    getMany,
+    iterate: (range) => attempt.withoutWrites(() => attempt.iterate(range)),
+  };
+}
+
+/**
+ * For an own read that only the store can answer. Adds the key to the reads of the run, and
+ * resolves when the store has the value that the run would find.
+ */
+export async function joinKey({ attempt, writes }: CallbackScope, key: Uint8Array): Promise<void> {
+  writes.noteStoredRead([key]);
+  await whenStored(attempt, key);
+}
+
+/** Unlike a get, the cursor of an attempt waits until what it reads is committed. */
+async function whenStored(attempt: Attempt, key: Uint8Array): Promise<void> {
+  const range = { gte: key, lte: key, keysOnly: true };
+  const cursor = attempt.withoutWrites(() => attempt.iterate(range));
+  await cursor.nextv(2).finally(() => cursor.close());
+}
+
+/**
+ * Returns the read. The callback runs again unless its attempt finds what the store has found.
+ */
+export function comparedRead<T extends Found | readonly Found[]>(
+  scope: CallbackScope | null,
+  given: readonly Uint8Array[],
+  read: Promise<T>,
+): Promise<T> {
+  if (scope === null) return read;
+  const { attempt, writes } = scope;
+  const keys = given.map((key) => Buffer.from(key));
+  // The reader may change the bytes that it gets.
+  const copies = read.then((found) => ([found].flat() as Found[]).map(copyOf));
+  const compare = async (): Promise<void> => {
+    const found = await copies;
+    const keysOnly = typeof found[0] === 'boolean';
+    const values = await attempt.withoutWrites(() => attempt.getMany(keys, keysOnly));
+    const other = keys.find((_, at) => !isSame(found[at], values[at]));
+    if (other === undefined) return;
+    // Without the wait, the next run would read the same outdated value.
+    await whenStored(attempt, other);
+    attempt.runAgain();
+  };
+  const compared = compare().catch(harmless('the reader has its error, the attempt its conflict'));
+  void writes.addPending(compared);
+  return read;
+}
+
+function copyOf(found: Found): Found {
+  return typeof found === 'object' ? Buffer.from(found) : found;
+}
+
+function isSame(found: Found, value: Buffer | undefined): boolean {
+  if (typeof found === 'boolean') return found === (value !== undefined);
+  return found === undefined || value === undefined ? found === value : value.equals(found);
+}

@@ -1,0 +1,47 @@
+/** Bugs in the calls beside `tx`, and in the order of updates. */
+import type { PlantedBug } from './run-planted.js';
+
+const scopes = 'src/api/level/callback-scopes.js';
+const calls = 'src/api/level/calls-beside-tx.js';
+
+function promise(expects: string) {
+  return { test: 'test/promises/plain.test.js', filter: expects, expects };
+}
+
+export const callbackBugs: readonly PlantedBug[] = [
+  {
+    name: 'callback: a run without a context loses its calls at the first other await',
+    file: scopes,
+    find: 'runsAway > 0 || ',
+    replace: '',
+    ...promise('beside tx: a write is refused in each of a crowd'),
+  },
+  {
+    name: 'callback: a request that it awaits counts as its own',
+    file: scopes,
+    find: 'scope !== inherited',
+    replace: 'false',
+    ...promise('beside tx: a request that the callback awaits'),
+  },
+  {
+    name: 'callback: an inherited read is not compared',
+    file: calls,
+    find: 'attempt.runAgain();',
+    replace: ';',
+    ...promise('beside tx: a read that no await leads to'),
+  },
+  {
+    name: 'update: it overtakes an earlier call of its key',
+    file: 'src/api/database/update-groups.js',
+    find: 'scope: [key]',
+    replace: 'scope: []',
+    ...promise('transactions: an update keeps its place'),
+  },
+  {
+    name: 'update: its commit replaces a later stream',
+    file: 'src/store/writes/streamed-values.js',
+    find: '!value.isBehindCommit',
+    replace: 'true',
+    ...promise('transactions: an update does not replace a stream'),
+  },
+];
