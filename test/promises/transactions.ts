@@ -496,6 +496,13 @@ export const transactions: Topic = {
     'THEMIS_KEY_TOO_LARGE',
     (tx) => outcome(tx.del('k'.repeat(20_000))),
   ),
+  'a write after the callback has returned fails its transaction': writesNothing(
+    'THEMIS_TRANSACTION_ENDED',
+    (tx) => {
+      const read = async () => (await tx.get('absent')) ?? 'v';
+      void outcome(async () => tx.put('late', `${await read()}${await read()}`));
+    },
+  ),
   'a condition that nobody awaits fails its transaction': writesNothing(
     conflict,
     (tx) => void tx.put('refused', 'v', { ifVersion: 1 }),

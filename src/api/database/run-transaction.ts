@@ -211,7 +211,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
       const run = this.#beginRun(attempt);
       const begin = () =>
         Promise.resolve(this.#callBack(run)).then(
-          (result) => run.writes.finish(result),
+          (result) => this.#finish(run, result),
           (error: unknown) => Promise.reject(this.#excused(error, run.scope)),
         );
       return abortable(
@@ -229,7 +229,19 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   }
 
   finish(result: T): Promise<T> | T {
-    return must(this.#first, 'the callback was called').writes.finish(result);
+    return this.#finish(must(this.#first, 'the callback was called'), result);
+  }
+
+  /**
+   * Code that awaits a call which the callback has left running, as in `forEach(async …)`, may write
+   * next. That write is refused, so the commit waits for it: it would have half of the writes.
+   */
+  #finish(run: CallbackRun, result: T): Promise<T> | T {
+    const finished = run.writes.finish(result);
+    const settled = run.scope.whenCallsSettled();
+    if (settled === null) return finished;
+    const continued = settled.then(() => this.#store.pins.nextTurn());
+    return Promise.all([finished, continued]).then(() => this.#finish(run, result));
   }
 
   thrown(error: unknown): unknown {

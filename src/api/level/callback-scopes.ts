@@ -18,7 +18,7 @@ import {
   type KeySpan,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { harmless } from '../../runtime/base/index.js';
+import { harmless, Waiters } from '../../runtime/base/index.js';
 import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
 import { RationedContext } from './rationed-context.js';
 
@@ -116,6 +116,7 @@ export class CallbackScope {
   #waitingFunctions = 0;
   #pendingCalls = 0;
   #isAway = false;
+  #onNoCalls: Waiters | null = null;
 
   constructor(
     transactions: Transactions,
@@ -133,6 +134,13 @@ export class CallbackScope {
   ofStore(transactions: Transactions): CallbackScope | null {
     if (this.transactions === transactions && this.attempt.isOpen) return this;
     return this.outer?.ofStore(transactions) ?? null;
+  }
+
+  /** Resolves when the current calls of `tx` have settled; null without any. */
+  whenCallsSettled(): Promise<void> | null {
+    if (this.#pendingCalls === 0) return null;
+    this.#onNoCalls ??= new Waiters();
+    return this.#onNoCalls.wait();
   }
 
   begin(needsContext: boolean): void {
@@ -240,6 +248,7 @@ export class CallbackScope {
 
   readonly #enter = (): void => {
     this.#count(0, -1);
+    if (this.#pendingCalls === 0) this.#onNoCalls?.wake();
     current = this;
   };
 }
