@@ -18,6 +18,7 @@ async function refusedEverywhere(level: Themis, range: object): Promise<void> {
     () => level.watch(range).started(),
     () => level.transaction((tx) => tx.keys(range).all()),
     () => level.transaction((tx) => tx.count(range)),
+    () => level.transaction((tx) => tx.clear(range)),
   ];
   for (const call of calls) await refused('THEMIS_CONFIG_INVALID', call);
 }

@@ -150,11 +150,14 @@ export class CallbackWrites implements RunWrites {
     checkSoleOptions(extraArgument);
     const checked = callOptions.newestClear.check<LimitedOptions>(given);
     const level = levelIn(from, checked);
-    const options = { ...clearedRange(level, checked) };
+    const { boundCheck, ...options } = clearedRange(level, checked);
     checkSignal(options.signal);
     const range = storedRange(level, options);
     const limit = (options.limit ?? -1) < 0 ? Number.POSITIVE_INFINITY : Number(options.limit);
-    await this.order.run('write', 'all', () => this.#deleteAll(range, limit));
+    await this.order.run('write', 'all', async () => {
+      if (boundCheck !== undefined) await boundCheck(this.#attempt);
+      await this.#deleteAll(range, limit);
+    });
     this.#clearEvents ??= [];
     this.#clearEvents.push([level, options]);
     // The database of a sublevel emits the event too, with the stored keys.

@@ -336,7 +336,8 @@ export function readEntry<K, V>(
   });
 }
 
-interface TransactionTerms extends Pick<TransactionOptions, 'signal' | 'lease'> {
+interface TransactionTerms extends Pick<TransactionOptions, 'signal'> {
+  readonly lease: TransactionOptions['lease'];
   readonly budget: TransactionBudget;
   readonly protocol: ProtocolName;
 }

@@ -25,7 +25,7 @@ export interface WriteConditions {
   /** Writes only if the key has no value. */
   readonly ifAbsent?: boolean | undefined;
   /** Writes only while this lease is held, or rejects with THEMIS_FENCED. `undefined` is refused. */
-  readonly lease?: Fence | undefined;
+  readonly lease?: Fence;
 }
 
 /** Conditions after the check of a caller's options, where undefined stands for none. */

@@ -12,7 +12,7 @@ export interface StepTransactionOptions {
   readonly timeoutMs?: number;
   readonly attemptsMax?: number;
   readonly signal?: AbortSignal | undefined;
-  readonly lease?: { readonly name: string; readonly token: number } | undefined;
+  readonly lease?: { readonly name: string; readonly token: number };
 }
 
 /** `Results`: the return values of the steps, by their names. */
