@@ -238,10 +238,10 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
    */
   #finish(run: CallbackRun, result: T): Promise<T> | T {
     const finished = run.writes.finish(result);
-    const settled = run.scope.whenCallsSettled();
-    if (settled === null) return finished;
-    const continued = settled.then(() => this.#store.pins.nextTurn());
-    return Promise.all([finished, continued]).then(() => this.#finish(run, result));
+    const continued = run.scope.whenContinued();
+    if (continued === null) return finished;
+    const both = finished instanceof Promise ? Promise.all([finished, continued]) : continued;
+    return both.then(() => this.#finish(run, result));
   }
 
   thrown(error: unknown): unknown {

@@ -132,7 +132,7 @@ export class Transaction<K = string, V = string> {
       return this.#read([key], options, (keys, own) => this.#get(keys[0] as K, own));
     }
     const near = this.#near(key, options);
-    if (near !== far) return this.#run.scope.resumingWith(near);
+    if (near !== far) return this.#run.scope.resumingWith(near, 'read');
     return this.#resuming(this.#level.get(key, this.#with({})));
   }
 
@@ -201,7 +201,7 @@ export class Transaction<K = string, V = string> {
     const { writes, scope } = this.#run;
     const isDone =
       options === undefined && writes.writeAtOnce(this.#level as AnyLevel, 'put', key, value);
-    if (isDone) return scope.resumingWith(undefined);
+    if (isDone) return scope.resumingWith(undefined, 'write');
     return this.#write([{ type: 'put', key, value }], options);
   }
 
@@ -210,7 +210,7 @@ export class Transaction<K = string, V = string> {
     const options = withoutIndex(given, array);
     const { writes, scope } = this.#run;
     const isDone = options === undefined && writes.writeAtOnce(this.#level as AnyLevel, 'del', key);
-    if (isDone) return scope.resumingWith(undefined);
+    if (isDone) return scope.resumingWith(undefined, 'write');
     return this.#write([{ type: 'del', key }], options, callOptions.del);
   }
 

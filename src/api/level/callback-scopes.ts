@@ -19,6 +19,7 @@ import {
   type Transactions,
 } from '../../protocols/transaction/index.js';
 import { harmless, Waiters } from '../../runtime/base/index.js';
+import { atEndOfTick } from '../../runtime/io/index.js';
 import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
 import { RationedContext } from './rationed-context.js';
 
@@ -115,6 +116,8 @@ export class CallbackScope {
   /** The callback and the functions of its updates, while they wait; and the calls of `tx`. */
   #waitingFunctions = 0;
   #pendingCalls = 0;
+  /** The last calls of `tx`, as far as they were writes that ended at once. */
+  #lastWrites = 0;
   #isAway = false;
   #onNoCalls: Waiters | null = null;
 
@@ -136,11 +139,16 @@ export class CallbackScope {
     return this.outer?.ofStore(transactions) ?? null;
   }
 
-  /** Resolves when the current calls of `tx` have settled; null without any. */
-  whenCallsSettled(): Promise<void> | null {
+  /**
+   * Resolves when the code that awaits the pending calls of `tx` has continued; null without any.
+   * Callbacks often leave their last puts unawaited, and must not lose their tick for that.
+   */
+  whenContinued(): Promise<void> | null {
     if (this.#pendingCalls === 0) return null;
     this.#onNoCalls ??= new Waiters();
-    return this.#onNoCalls.wait();
+    const settled = this.#onNoCalls.wait();
+    const areWrites = this.#pendingCalls <= this.#lastWrites;
+    return areWrites ? settled : settled.then(() => new Promise<void>(atEndOfTick));
   }
 
   begin(needsContext: boolean): void {
@@ -187,6 +195,7 @@ export class CallbackScope {
    */
   resuming<T>(work: Promise<T>): Promise<T> {
     this.#count(0, 1);
+    this.#lastWrites = 0;
     const outcome = new Promise<T>((resolve, reject) => {
       work.then(
         (value) => this.#settleSoon(resolve, value),
@@ -201,8 +210,9 @@ export class CallbackScope {
   }
 
   /** `resuming` for a result that is known. */
-  resumingWith<T>(result: T): Promise<T> {
+  resumingWith<T>(result: T, call: 'read' | 'write'): Promise<T> {
     this.#count(0, 1);
+    this.#lastWrites = call === 'write' ? this.#lastWrites + 1 : 0;
     return new Promise((resolve) => this.#settleSoon(resolve, result));
   }
 
