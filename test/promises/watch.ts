@@ -502,4 +502,31 @@ export const watch: Topic = {
       assert.equal(keysOf([...first, ...(await take(feed, keys.length - 1))]), keys);
     },
   ),
+
+  'a plain store keeps few replaced values unless it is watched': marked(
+    { forms: ['plain'] },
+    async ({ own }) => {
+      const db = own(await openNew('plain'));
+      const overwrite = async (): Promise<void> => {
+        for (let at = 0; at < 16; at++) await db.put('file', `${at % 10}`.repeat(4 * MiB));
+      };
+      await overwrite();
+      await until('most of their space is free', async () => {
+        const bytes = (await db.devices()).reduce((sum, { liveBytes }) => sum + liveBytes, 0);
+        return bytes < 72 * MiB;
+      });
+      const watch = own(db.watch());
+      await overwrite();
+      for (let at = 0; at < 16; at++) {
+        assert.is((await watch.next()).value?.changes[0]?.value?.[0], `${at % 10}`);
+      }
+
+      const emptied = own(await openNew('plain'));
+      await emptied.put('file', large);
+      await emptied.clear();
+      await until('an emptied store keeps none', async () => {
+        return (await emptied.devices()).every(({ fragments }) => fragments === 0);
+      });
+    },
+  ),
 };

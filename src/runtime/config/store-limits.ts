@@ -48,6 +48,8 @@ export const contextsPerSecond = 64;
 export const expiredRangesMax = 1_024;
 /** Bytes of large values that a watch delivers in one commit. */
 export const watchCommitBytesMax = transactionBytesMax;
+/** Replaced large values that a plain store keeps until a watch asks for values. */
+export const unwatchedValueBytesMax = 64 * MiB;
 /** Longest time for which one attempt blocks others. */
 export const transactionTurnMs = 1_000;
 /** Concurrent transactions of one store; further ones wait in order. */

@@ -76,6 +76,8 @@ interface OpenedLayer {
  * Invariants: the devices are opened once, and never after `close`; one deletion runs at a time.
  */
 export class BlobLayer implements BlobSource, StoreBlobs {
+  /** Until a watch asks for values, few replaced ones are kept. */
+  isWatched = false;
   readonly #deps: BlobLayerDeps;
   readonly #catalog: BlobCatalog;
   /** The newest record that the open has found in the log. */
@@ -302,7 +304,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       const repair = this.#createRepair(classes, devices, blobs);
       const replaced = new ReplacedValues<SizedExtent>({
         timers: backend.timers,
-        bytesMax: () => replacedBytesMax(options.snapshotLogBytes, logSpaceLeft(), devices.devices),
+        bytesMax: () => replacedBytesMax(this.#historyBytes, logSpaceLeft(), devices.devices),
         remove: (values) => blobs.remove(values),
       });
       const opened = { devices, blobs, repair, replaced };
@@ -406,11 +408,20 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     return repair;
   }
 
+  get #historyBytes(): number {
+    const { snapshotLogBytes } = this.#deps.options;
+    return Math.min(snapshotLogBytes, this.isWatched ? Infinity : limits.unwatchedValueBytesMax);
+  }
+
   /** After recovery, finds the unreferenced values and starts repair. */
   async #collect({ devices, blobs, repair, replaced }: OpenedLayer): Promise<void> {
     await this.#deps.state.client.whenApplied(this.#openedIndex);
     const named = await this.#catalog.blobs();
-    replaced.add(await blobs.findGarbage((blob) => named.has(blob) || this.#keeps(devices, blob)));
+    const found = await blobs.findGarbage((blob) => named.has(blob) || this.#keeps(devices, blob));
+    // So many were kept for a watch, which may resume.
+    const foundBytes = found.reduce((sum, { bytes }) => sum + (bytes < Infinity ? bytes : 0), 0);
+    this.isWatched ||= foundBytes > limits.unwatchedValueBytesMax;
+    replaced.add(found);
     if (!this.#isClosed) repair.start();
   }
 
@@ -424,6 +435,8 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       const own = batch.filter(({ blob }) => !this.#keeps(devices, blob));
       replaced.add(own.map((reference) => blobs.extentOf(reference)));
       repair.unreferenced(batch);
+      // Even a few values would keep the volumes of an emptied store.
+      if (!this.isWatched && (await this.#catalog.list(0, 1)).length === 0) replaced.clear();
     }
   }
 

@@ -11,6 +11,8 @@ import type { RawChange } from './subscription.js';
 
 /** The calls of a store that a watch needs for large values. */
 export interface WatchedStore {
+  /** Called for each watch that asks for values. */
+  keepReplacedValues?(): void;
   whole(reference: BlobReference): Promise<Buffer>;
   stat(key: Uint8Array): Promise<{ readonly large: { readonly blob: number } | null } | undefined>;
 }

@@ -51,6 +51,7 @@ export class Watches implements StoreWatches {
   /** By group, while it has subscriptions. */
   readonly #readers = new Map<number, SharedReader>();
   readonly #floorRecords = new Map<number, Promise<Uint8Array | undefined>>();
+  readonly #store: WatchedStore;
   readonly #values: WatchedValues;
   readonly #isOpen: () => boolean;
   #era: number | null = null;
@@ -61,6 +62,7 @@ export class Watches implements StoreWatches {
   constructor(logs: WatchedLogs, store: WatchedStore, isStoreOpen = (): boolean => true) {
     this.#isOpen = () => !this.#isClosed && isStoreOpen();
     this.logs = logs;
+    this.#store = store;
     this.#values = new WatchedValues(store);
   }
 
@@ -97,6 +99,7 @@ export class Watches implements StoreWatches {
     };
     const stream = new ChangeStream(options, start);
     if (bytesMax === undefined) return stream;
+    this.#store.keepReplacedValues?.();
     const { timers } = this.logs;
     return new FilledStream({
       stream,
