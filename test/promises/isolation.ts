@@ -1,3 +1,4 @@
+/** The isolation of transactions and reads in docs/reference/GUARANTEES.md. */
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { steady } from './forms.js';

@@ -233,8 +233,8 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   }
 
   /**
-   * Code that awaits a call which the callback has left running, as in `forEach(async …)`, may write
-   * next. That write is refused, so the commit waits for it: it would have half of the writes.
+   * Code that awaits a call which the callback has left running, as in `forEach(async …)`, may
+   * write next. That write is refused, so the commit waits for it: it would have half the writes.
    */
   #finish(run: CallbackRun, result: T): Promise<T> | T {
     const finished = run.writes.finish(result);

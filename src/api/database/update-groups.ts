@@ -35,7 +35,7 @@ export interface SoleUpdate {
   readonly apply: (tx: unknown, change: ChangeValue) => Promise<unknown>;
 }
 
-interface GroupMember {
+interface WaitingUpdate {
   readonly update: SoleUpdate;
   /** Makes the update in a transaction of its own. */
   readonly runAlone: () => Promise<unknown>;
@@ -45,7 +45,7 @@ interface GroupMember {
 }
 
 interface OpenGroup {
-  readonly members: GroupMember[];
+  readonly members: WaitingUpdate[];
   readonly join: JoinWrite;
 }
 
@@ -102,7 +102,7 @@ export class UpdateGroups {
     return runOrdered(this.#store.order, { group: null, write, signal, run });
   }
 
-  #beginGroup(key: Uint8Array, first: GroupMember): void {
+  #beginGroup(key: Uint8Array, first: WaitingUpdate): void {
     const members = [first];
     const { order, pins } = this.#store;
     const name = nameOf(key);
@@ -124,7 +124,7 @@ export class UpdateGroups {
   }
 
   /** Rejects in an outage, in which the remaining updates would time out one by one. */
-  async #runAll(members: readonly GroupMember[]): Promise<void> {
+  async #runAll(members: readonly WaitingUpdate[]): Promise<void> {
     for (let next = 0; next < members.length; ) {
       next += await this.#commit(members.slice(next, next + limits.updatesOfCommitMax));
       this.#store.order.progressed();
@@ -135,7 +135,7 @@ export class UpdateGroups {
    * Runs the first updates in one transaction, and returns their number. A `change` that throws
    * fails only its update. One that outlasts the tick is the last, so that they share no timeout.
    */
-  async #commit(members: readonly GroupMember[]): Promise<number> {
+  async #commit(members: readonly WaitingUpdate[]): Promise<number> {
     let results: Promise<unknown>[] = [];
     let isSent = false;
     const applyAll = async (tx: unknown): Promise<void> => {
@@ -170,6 +170,6 @@ export class UpdateGroups {
   }
 }
 
-async function runAlone({ context, result, runAlone }: GroupMember): Promise<void> {
+async function runAlone({ context, result, runAlone }: WaitingUpdate): Promise<void> {
   await context.runInAsyncScope(async () => runAlone()).then(result.resolve, result.reject);
 }

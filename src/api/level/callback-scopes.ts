@@ -81,7 +81,7 @@ export function inContextOf<T>(caller: AsyncResource, work: () => T): T {
   return caller.runInAsyncScope(scope ? () => callbackContext.run(scope, work, undefined) : work);
 }
 
-/** What the calls beside `tx` need of the writes of its run. */
+/** The writes of a run, as the calls beside `tx` use them. */
 export interface RunWrites {
   /** Fails the transaction, also if the callback catches the error. */
   refuse(error: unknown): void;
@@ -108,7 +108,7 @@ export class CallbackScope {
   hasContext = false;
   /** The last error that a method of `tx` gave to the callback. */
   failure: unknown = null;
-  /** What was written in its context by calls that are not its own; null for nothing. */
+  /** The keys that inherited calls have written; null for none. */
   inheritedWrites: KeySpan[] | null = null;
   /** The iterators that nobody has closed. Null until the first, which most runs never have. */
   #iterators: Set<ClosableIterator> | null = null;

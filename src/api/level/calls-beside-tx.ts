@@ -1,5 +1,5 @@
 /**
- * What becomes of a call that a transaction's callback makes through the database instead of `tx`.
+ * The rules for calls that a transaction's callback makes through the database instead of `tx`.
  * See callback-scopes.ts for the terms.
  *
  *              read                                     write
@@ -8,7 +8,7 @@
  *   inherited  the store answers it, and the callback   takes effect; the transaction fails once
  *              runs again unless the attempt agrees     such writes have spoiled two of its runs
  *
- * An inherited call may be another request's, so it is never refused, delayed or answered otherwise.
+ * An inherited call may be another request's, so it is never refused or delayed.
  */
 import {
   type Attempt,
@@ -24,7 +24,7 @@ import { limits } from '../../runtime/config/index.js';
 import { type CallbackScope, inheritedScope, ownScope } from './callback-scopes.js';
 import { quotedKey } from './key-text.js';
 
-type Written = readonly { readonly key: Uint8Array }[] | KeyRange;
+type WrittenKeys = readonly { readonly key: Uint8Array }[] | KeyRange;
 export type AttemptReads = Pick<Attempt, 'get' | 'getMany' | 'iterate'>;
 type Found = Uint8Array | boolean | undefined;
 
@@ -37,13 +37,13 @@ export function callerScope(transactions: Transactions): CallbackScope | null {
  * Call it at the start of each write; the list is empty if its keys are not known yet. Throws
  * THEMIS_TRANSACTION_NESTED.
  */
-export function checkWriteBeside(transactions: Transactions, written: Written): void {
+export function checkWriteBeside(transactions: Transactions, written: WrittenKeys): void {
   const scope = callerScope(transactions);
   if (scope !== null) refuseWrite(scope, written);
   noteInheritedWrite(inheritedScope(transactions), written);
 }
 
-function refuseWrite(scope: CallbackScope, written: Written): never {
+function refuseWrite(scope: CallbackScope, written: WrittenKeys): never {
   const key = Array.isArray(written) ? written[0]?.key : undefined;
   const what = key === undefined ? 'makes a write or a transaction' : `writes ${quotedKey(key)}`;
   const message =
@@ -54,7 +54,7 @@ function refuseWrite(scope: CallbackScope, written: Written): never {
   throw error;
 }
 
-export function noteInheritedWrite(scope: CallbackScope | null, written: Written): void {
+export function noteInheritedWrite(scope: CallbackScope | null, written: WrittenKeys): void {
   if (scope === null) return;
   scope.inheritedWrites ??= [];
   if (scope.inheritedWrites.length >= limits.batchOperationsMax) return;

@@ -5,7 +5,6 @@ import { invalid, type KeyRange } from '../../runtime/base/index.js';
 import type { ByteRange } from '../../storage/blob/index.js';
 import type { Lifetime, SourceOptions } from '../../store/writes/index.js';
 import type { BoundCheckOption } from './bound-types.js';
-import type { CallbackScope } from './callback-scopes.js';
 import type { FormOptions } from './entry-form.js';
 import type { AnyLevel, KeyOptions } from './levels.js';
 import type { SignalOptions } from './signals.js';
@@ -26,7 +25,6 @@ export interface ReadOptions extends SignalOptions {
   readonly snapshot?: AbstractSnapshot & {
     versionIn(store: object): number;
     readonly sinceMs: number;
-    readonly takenBy: CallbackScope | null;
   };
 }
 

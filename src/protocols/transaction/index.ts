@@ -65,7 +65,6 @@ export {
   isAboveRange,
   isBelowRange,
   isInRange,
-  isInSpans,
   joined,
   type KeySpan,
   keyName,
