@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { type Themis, type Transaction, typed } from '../../src/index.js';
 import { openQueue } from '../../src/modules/queue/index.js';
 import { steady } from './forms.js';
-import { crowd, giveContexts } from './internals.js';
+import { crowd } from './internals.js';
 import {
   all,
   type Check,
@@ -83,12 +83,9 @@ async function losesNoAppend(
   assert.is(await db.get(key), '+'.repeat(count + 1));
 }
 
-/** For what only an async context can tell. */
+/** For what only an async context can tell. A change of leader would add runs. */
 function withContext(check: Check): Check {
-  return marked({ isAlone: true, forms: steady }, (trial) => {
-    giveContexts();
-    return check(trial);
-  });
+  return marked({ forms: steady }, check);
 }
 
 export const besideTx: Topic = {

@@ -1,7 +1,6 @@
 /** The suite's only imports from below the public API: they move leaders, and count. */
 
 import { setTimeout } from 'node:timers/promises';
-import { callbackContext } from '../../src/api/level/callback-scopes.js';
 import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
 import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.js';
@@ -67,8 +66,3 @@ export async function ownWritesPassed(work: () => Promise<unknown>): Promise<num
 
 /** Before Node.js 24, some of so many callbacks run without an async context. */
 export const crowd = limits.contextsPerSecond + 16;
-
-/** Gives the next callbacks an async context, as in a process that runs few. */
-export function giveContexts(): void {
-  callbackContext.liftRation();
-}

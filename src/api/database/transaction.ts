@@ -62,6 +62,8 @@ import { type CountOptions, countKeys } from './range-methods.js';
 
 export const readExpiry = Symbol('readExpiry');
 export const soleUpdate = Symbol('soleUpdate');
+/** Key of the application's function in a callback that wraps it. */
+export const wrappedCallback = Symbol('wrappedCallback');
 
 /** A collection, a queue, or a layer of your own that `tx.in` can reach. */
 export interface Transactional<View> {
@@ -484,5 +486,6 @@ export function updating<K, V, T extends V | undefined>(
   const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>, run = change): Promise<T> =>
     tx.in(level)[soleUpdate](kept, run, options);
   update[soleUpdate] = { level, key: kept, change, options, apply: update };
+  update[wrappedCallback] = typeof change === 'function' ? change : undefined;
   return update;
 }

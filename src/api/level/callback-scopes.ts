@@ -26,7 +26,7 @@ import { RationedContext } from './rationed-context.js';
 const tick = Promise.resolve();
 const ignore = (): void => undefined;
 
-export const callbackContext = new RationedContext<CallbackScope>();
+const callbackContext = new RationedContext<CallbackScope>();
 const awaiting = new AwaitingOwners<CallbackScope>();
 let current: CallbackScope | null = null;
 /** Runs without a context that wait for something other than `tx`. Only these cost others a trace. */
@@ -151,9 +151,11 @@ export class CallbackScope {
     return areWrites ? settled : settled.then(() => new Promise<void>(atEndOfTick));
   }
 
-  begin(needsContext: boolean): void {
+  /** `callback` is the application's function. */
+  begin(callback: object, nowMs: number, needsContext: boolean): void {
     this.#frame = awaiting.take(this);
-    this.hasContext = callbackContext.admit(needsContext);
+    this.hasContext = needsContext || callbackContext.takeRation(callback, nowMs);
+    if (this.hasContext) callbackContext.enter();
   }
 
   /** Calls the callback, or another function of the application that belongs to it. */

@@ -42,8 +42,8 @@ export const transactionTimeoutMs = 10_000;
 export const transactionAttemptsMax = 100;
 /** Optimistic attempts of a transaction. Later attempts hold up other writes of their keys. */
 export const optimisticAttemptsMax = 5;
-/** Runs of callbacks that get an async context in each second, before Node.js 24. */
-export const contextsPerSecond = 64;
+/** Runs of one callback that get an async context in each second, before Node.js 24. */
+export const contextsPerSecond = 16;
 /** Commits that outlasted expiries, recorded per shard. A transaction older than them runs again. */
 export const expiredRangesMax = 1_024;
 /** Bytes of large values that a watch delivers in one commit. */
