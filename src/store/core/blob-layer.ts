@@ -234,9 +234,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   unreferenced(references: readonly BlobReference[]): void {
     if (this.#isClosed) return;
     this.#unreferenced.push(...references);
-    this.#deleting ??= this.#inBackground(() => this.#deleteUnreferenced()).finally(() => {
-      this.#deleting = null;
-    });
+    this.#deleting ??= this.#inBackground(() => this.#deleteUnreferenced());
   }
 
   /** Deletes the values that only the history of the log needs. */
@@ -427,16 +425,21 @@ export class BlobLayer implements BlobSource, StoreBlobs {
 
   /** Releases unreferenced blobs in batches. The next open retries a failed batch. */
   async #deleteUnreferenced(): Promise<void> {
-    const { devices, blobs, repair, replaced } = await this.#open();
-    while (this.#unreferenced.length > 0 && !this.#isClosed) {
-      const batch = this.#unreferenced;
-      this.#unreferenced = [];
-      if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
-      const own = batch.filter(({ blob }) => !this.#keeps(devices, blob));
-      replaced.add(own.map((reference) => blobs.extentOf(reference)));
-      repair.unreferenced(batch);
-      // Even a few values would keep the volumes of an emptied store.
-      if (!this.isWatched && (await this.#catalog.list(0, 1)).length === 0) replaced.clear();
+    try {
+      const { devices, blobs, repair, replaced } = await this.#open();
+      while (this.#unreferenced.length > 0 && !this.#isClosed) {
+        const batch = this.#unreferenced;
+        this.#unreferenced = [];
+        if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
+        const own = batch.filter(({ blob }) => !this.#keeps(devices, blob));
+        replaced.add(own.map((reference) => blobs.extentOf(reference)));
+        repair.unreferenced(batch);
+        // Even a few values would keep the volumes of an emptied store.
+        if (!this.isWatched && (await this.#catalog.list(0, 1)).length === 0) replaced.clear();
+      }
+    } finally {
+      // In a later microtask, a batch that has come meanwhile would wait for the next one.
+      this.#deleting = null;
     }
   }
 
