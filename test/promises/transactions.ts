@@ -496,13 +496,21 @@ export const transactions: Topic = {
     'THEMIS_KEY_TOO_LARGE',
     (tx) => outcome(tx.del('k'.repeat(20_000))),
   ),
-  'a write after the callback has returned fails its transaction': writesNothing(
-    'THEMIS_TRANSACTION_ENDED',
-    (tx) => {
-      const read = async () => (await tx.get('absent')) ?? 'v';
-      void outcome(async () => tx.put('late', `${await read()}${await read()}`));
-    },
-  ),
+  'a write after the callback has returned fails its transaction': async ({ db, keys, range }) => {
+    const read = async (tx: Transaction, key: string) => (await tx.get(key)) ?? 'v';
+    const lateWrites = [
+      async (tx: Transaction, key: string) => tx.put(key, await read(tx, key)),
+      (tx: Transaction, key: string) => tx.put(key, 'v').then(() => tx.del(key)),
+    ];
+    for (const write of lateWrites) {
+      const work = async (tx: Transaction) => {
+        await tx.put(keys[0], 'early');
+        for (const key of keys) void outcome(write(tx, key));
+      };
+      await refused('THEMIS_TRANSACTION_ENDED', db.transaction(work));
+    }
+    assert.equal(await db.keys(range).all(), []);
+  },
   'a condition that nobody awaits fails its transaction': writesNothing(
     conflict,
     (tx) => void tx.put('refused', 'v', { ifVersion: 1 }),

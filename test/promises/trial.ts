@@ -160,7 +160,7 @@ export async function asAnother<T>(call: () => Promise<T> | T): Promise<T> {
       const end = () => resolve(() => called);
       called.then(end, end);
     };
-    elsewhere.runInAsyncScope(() => process.nextTick(begin));
+    elsewhere.runInAsyncScope(() => queueMicrotask(begin));
   });
   return settled();
 }

@@ -9,6 +9,7 @@ import {
   defaultProtocol,
   type Isolation,
   type LeanWork,
+  type OutcomeReceiver,
   type ProtocolName,
   readingWork,
   type TransactionBudget,
@@ -210,10 +211,10 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
       checkSignal(signal);
       const run = this.#beginRun(attempt);
       const begin = () =>
-        Promise.resolve(this.#callBack(run)).then(
-          (result) => this.#finish(run, result),
-          (error: unknown) => Promise.reject(this.#excused(error, run.scope)),
-        );
+        this.#callBack<Promise<T> | T>(run, {
+          returned: (result) => this.#finish(run, result),
+          threw: (error) => Promise.reject(this.#excused(error, run.scope)),
+        });
       return abortable(
         signal,
         lease === undefined ? begin : () => run.writes.fenceAll(lease).then(begin),
@@ -223,9 +224,9 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     }
   }
 
-  call(attempt: Attempt): Promise<T> | T {
+  call(attempt: Attempt, receiver: OutcomeReceiver<T, void>): void {
     this.#first = this.#beginRun(attempt);
-    return this.#callBack(this.#first);
+    void this.#callBack(this.#first, receiver);
   }
 
   finish(result: T): Promise<T> | T {
@@ -270,8 +271,8 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     this.#latest?.scope.end();
   }
 
-  #callBack(run: CallbackRun): Promise<T> | T {
-    return run.scope.run(this.#call.callback, new Transaction(this.#call.db, run));
+  #callBack<R>(run: CallbackRun, receiver: OutcomeReceiver<T, R>): Promise<Awaited<R>> {
+    return run.scope.runFor(receiver, this.#call.callback, new Transaction(this.#call.db, run));
   }
 
   /** Keeps an error of the callback's own out of the objectives, and returns it. */

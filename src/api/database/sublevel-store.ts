@@ -253,7 +253,7 @@ function transactionsIn(keys: SublevelKeys, transactions: Transactions): Transac
   });
   const leanIn = <T>(work: LeanWork<T>): LeanWork<T> => ({
     general: () => workIn(work.general()),
-    call: (attempt) => work.call(attemptIn(keys, attempt)),
+    call: (attempt, receiver) => work.call(attemptIn(keys, attempt), receiver),
     finish: (result) => work.finish(result),
     thrown: (error) => work.thrown(error),
     resolve: (result) => work.resolve(result),

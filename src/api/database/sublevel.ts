@@ -553,7 +553,7 @@ function checkDistinctName(name: string, separator: string): void {
   }
 }
 
-const isReserved = Symbol('isReserved');
+const isReserved = Symbol.for('themis.isReserved');
 
 /** A sublevel of a collection or queue, whose name an application may not use. */
 export function reservedSublevel<K, V>(

@@ -6,11 +6,17 @@
  * A chain ends at a promise that has several reactions, and at one that is settled by hand.
  */
 
-type Await = <T>(outcome: PromiseLike<T>, settled: () => void) => Promise<T>;
+import type { OutcomeReceiver } from '../../protocols/transaction/index.js';
+
+type Await = <T, R>(
+  outcome: Promise<T> | T,
+  owner: { settled(): void },
+  receiver: OutcomeReceiver<T, R>,
+) => Promise<R>;
 
 export interface OwnFrame<Owner> {
   readonly name: string;
-  /** Awaits `outcome` in this frame, and calls `settled` before it passes the outcome on. */
+  /** Awaits `outcome` in this frame, and tells first the owner and then the receiver. */
   readonly await: Await;
   owner: Owner | null;
 }
@@ -47,12 +53,16 @@ export class AwaitingOwners<Owner> {
 
   #make(): OwnFrame<Owner> {
     const name = `themisCallback${++this.#made}`;
-    const awaitHere: Await = async (outcome, settled) => {
+    const awaitHere: Await = async (outcome, owner, receiver) => {
+      let result: Awaited<typeof outcome>;
       try {
-        return await outcome;
-      } finally {
-        settled();
+        result = await outcome;
+      } catch (error) {
+        owner.settled();
+        return receiver.threw(error);
       }
+      owner.settled();
+      return receiver.returned(result);
     };
     Object.defineProperty(awaitHere, 'name', { value: name });
     const frame = { name, await: awaitHere, owner: null };

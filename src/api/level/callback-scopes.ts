@@ -16,15 +16,23 @@ import {
   type Attempt,
   endedError,
   type KeySpan,
+  type OutcomeReceiver,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { harmless, Waiters } from '../../runtime/base/index.js';
+import { harmless, must, Waiters } from '../../runtime/base/index.js';
 import { atEndOfTick } from '../../runtime/io/index.js';
 import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
 import { RationedContext } from './rationed-context.js';
 
 const tick = Promise.resolve();
 const ignore = (): void => undefined;
+
+const passingOn = {
+  returned: <T>(result: T): T => result,
+  threw: (error: unknown): never => {
+    throw error;
+  },
+};
 
 const callbackContext = new RationedContext<CallbackScope>();
 const awaiting = new AwaitingOwners<CallbackScope>();
@@ -158,25 +166,39 @@ export class CallbackScope {
     if (this.hasContext) callbackContext.enter();
   }
 
-  /** Calls the callback, or another function of the application that belongs to it. */
-  run<Argument, T>(
+  /** Calls the callback between `begin` and `end`, and resolves with the receiver's result. */
+  runFor<Argument, T, R>(
+    receiver: OutcomeReceiver<T, R>,
     callback: (argument: Argument) => Promise<T> | T,
     argument: Argument,
-  ): Promise<T> | T {
-    const frame = this.#frame;
-    if (frame === null) return callback(argument);
+  ): Promise<Awaited<R>> {
+    const frame = must(this.#frame, 'the scope has begun');
     const before = current;
     current = this;
     try {
-      const result = this.hasContext
+      const outcome = this.hasContext
         ? callbackContext.run(this, callback, argument)
         : callback(argument);
-      if (!(result instanceof Promise)) return result;
       this.#count(1, 0);
-      return frame.await(result, () => this.#count(-1, 0));
+      return frame.await(outcome, this, receiver) as Promise<Awaited<R>>;
     } finally {
       current = before;
     }
+  }
+
+  /** Calls another function of the application that belongs to the callback. */
+  async run<Argument, T>(
+    work: (argument: Argument) => Promise<T> | T,
+    argument: Argument,
+  ): Promise<T> {
+    return this.#frame === null
+      ? work(argument)
+      : this.runFor<Argument, T, T>(passingOn, work, argument);
+  }
+
+  /** For its frame: one of those functions has ended. */
+  settled(): void {
+    this.#count(-1, 0);
   }
 
   /** Idempotent. Work that the callback has left running is no part of it. */

@@ -15,7 +15,7 @@ export interface SagaDatabase<Tx> {
   transaction<T>(
     work: (
       records: SagaRecords,
-      withTx: <R>(callback: (tx: Tx) => Promise<R> | R) => Promise<R> | R,
+      withTx: <R>(callback: (tx: Tx) => Promise<R> | R) => Promise<R>,
     ) => Promise<T>,
     options?: StepTransactionOptions,
   ): Promise<T>;

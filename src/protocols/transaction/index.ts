@@ -129,6 +129,7 @@ export {
   type Attempt,
   defaultBudget,
   type LeanWork,
+  type OutcomeReceiver,
   readingWork,
   type TransactionBudget,
   type Transactions,

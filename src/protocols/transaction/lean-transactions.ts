@@ -86,10 +86,7 @@ class LeanTransaction<T> extends LeanAttempt {
 
   start(): void {
     try {
-      Promise.resolve(this.#work.call(this)).then(
-        (result) => this.#returned(result),
-        (error: unknown) => this.#handOver().reject(this.#work.thrown(error)),
-      );
+      this.#work.call(this, this);
     } catch (error) {
       this.#handOver().reject(error);
     }
@@ -111,7 +108,11 @@ class LeanTransaction<T> extends LeanAttempt {
     return attempt;
   }
 
-  #returned(given: T): void {
+  threw(error: unknown): void {
+    this.#handOver().reject(this.#work.thrown(error));
+  }
+
+  returned(given: T): void {
     try {
       const result = this.#work.finish(given);
       if (!(result instanceof Promise)) this.#commit(result);

@@ -64,6 +64,11 @@ export interface TransactionWork<T> {
   readonly isReadOnly?: () => boolean;
 }
 
+export interface OutcomeReceiver<T, Result> {
+  returned(result: T): Result;
+  threw(error: unknown): Result;
+}
+
 /**
  * Serializable work whose `commit` adds nothing to the writes of the attempt, so a lean attempt
  * may propose them itself. Its steps are methods, which cost a transaction no closure or promise.
@@ -71,8 +76,8 @@ export interface TransactionWork<T> {
 export interface LeanWork<T> {
   /** The same work for the attempts after an upgrade. */
   general(): TransactionWork<T>;
-  /** Its `run` is `call`, and then `finish` or `thrown`. */
-  call(attempt: Attempt): Promise<T> | T;
+  /** Its `run` is `call`, and then `finish` or `thrown`. The receiver is called later. */
+  call(attempt: Attempt, receiver: OutcomeReceiver<T, void>): void;
   finish(result: T): Promise<T> | T;
   /** Returns the error. */
   thrown(error: unknown): unknown;

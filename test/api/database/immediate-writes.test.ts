@@ -18,6 +18,7 @@ import {
   type RecordedTransaction,
 } from '../../../src/tools/checker/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { asAnother } from '../../promises/trial.js';
 
 type Level = Pick<Themis<unknown, string>, 'put' | 'del' | 'batch' | 'clear' | 'getEntry'> &
   Pick<Themis<unknown, string>, 'putVersioned' | 'transaction'>;
@@ -125,14 +126,15 @@ async function run(
           ]);
         } else if (call.kind === 'getEntry') read.push((await tx.getEntry(own))?.version);
         else if (call.kind === 'pause') await setImmediate();
-        else if (call.kind === 'unawaited') unawaited ??= outcome(level.put(own, `${values++}`));
+        else if (call.kind === 'unawaited')
+          unawaited ??= outcome(asAnother(() => level.put(own, `${values++}`)));
         else if (call.kind === 'scan') read.push(await tx.values(range).all());
         else if (call.kind === 'update') read.push(await tx.update(own, (old) => `${old?.length}`));
         else if (call.kind === 'throw' && call.key === 0) throw new Error(`after ${read}`);
         else if (call.kind === 'beside' && done.size === 0) {
           done.add(call);
-          const version = await versionAt(call.key);
-          seen.push(await outcome(send(call.write, call.key, version)));
+          const version = await asAnother(() => versionAt(call.key));
+          seen.push(await outcome(asAnother(() => send(call.write, call.key, version))));
         }
       }
       return read;
@@ -272,7 +274,7 @@ test('a write of the same tick conflicts, even below another key with its hash',
       await db.transaction(async (tx) => {
         runs++;
         await tx.get(own);
-        beside ??= Promise.all(written.map((key) => db.put(key, 'beside')));
+        beside ??= asAnother(() => Promise.all(written.map((key) => db.put(key, 'beside'))));
         if (isUpgraded) await beside;
         await tx.put('result', '');
       });

@@ -12,12 +12,13 @@ const strings = fc.oneof(
   fc.string({ minLength: 1, unit: anyUnit }),
 );
 
-test('any strings are stored as UTF-8, by a put and by a transaction', async () => {
+test('well-formed strings are stored as UTF-8, by a put and by a transaction', async () => {
   const db = await open(temporaryFolder(), { durability: 'buffered' });
   const sublevel = db.sublevel('outer').sublevel('inner');
   const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
   const stored = (key: string) => db.get<Buffer, Buffer>(Buffer.from(key), asBytes);
-  const property = fc.asyncProperty(strings, strings, async (key, value) => {
+  const whole = strings.map((text) => text.toWellFormed());
+  const property = fc.asyncProperty(whole, whole, async (key, value) => {
     await db.put(key, value);
     assert.equal(await stored(key), Buffer.from(value));
     await db.transaction(async (tx) => {

@@ -98,7 +98,10 @@ test('an operator lists and resumes the sagas of all sublevels', async () => {
   // Other steps park the saga.
   const park = async (db: Themis) => {
     db.registerSaga('order', { steps: [{ name: 'send', run: () => null }] });
-    assert.is(await db.saga('order', null, { id: 'order-17' }).catch(codeOf), 'THEMIS_SAGA_PARKED');
+    assert.is(
+      await db.saga('order', 'shop/eu', { id: 'order-17' }).catch(codeOf),
+      'THEMIS_SAGA_PARKED',
+    );
   };
   await machine.use(park, { sublevel: 'shop/eu' });
   const listed = async () => {

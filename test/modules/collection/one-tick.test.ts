@@ -6,6 +6,7 @@ import { limits } from '../../../src/runtime/config/index.js';
 import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { patient } from '../../promises/access.js';
+import { asAnother } from '../../promises/trial.js';
 
 const definition = {
   schema: typed<{ id: number; seat: number; note?: string }>(),
@@ -60,7 +61,7 @@ for (const form of [{}, { replicas: 3, ...patient }]) {
       await db.transaction(async (tx) => {
         await tx.in(tickets).by('bySeat').page({ reverse, limit: 1 });
         await new Promise(setImmediate);
-        if (++ran === 1) await tickets.put({ id: seat + 100, seat });
+        if (++ran === 1) await asAnother(() => tickets.put({ id: seat + 100, seat }));
         await tx.put('done', 'yes');
       });
       assert.is(ran, runs, `seat ${seat}`);

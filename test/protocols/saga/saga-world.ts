@@ -118,7 +118,7 @@ export class MortalDatabase implements SagaDatabase<Tx> {
   transaction<T>(
     work: (
       records: SagaRecords,
-      withTx: <R>(callback: (tx: Tx) => Promise<R> | R) => Promise<R> | R,
+      withTx: <R>(callback: (tx: Tx) => Promise<R> | R) => Promise<R>,
     ) => Promise<T>,
   ): Promise<T> {
     return this.#write(() => this.#database.transaction(work));

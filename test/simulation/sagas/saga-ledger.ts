@@ -42,7 +42,7 @@ export function ledgerDatabase(store: ClusterStore): SagaDatabase<LedgerTx> {
     );
   return {
     update: run,
-    transaction: (work) => run((records, tx) => work(records, (callback) => callback(tx))),
+    transaction: (work) => run((records, tx) => work(records, async (callback) => callback(tx))),
     list: async function* (prefix) {
       const gte = Buffer.from(recordPrefix + prefix);
       const cursor = store.iterate({ gte, lt: Buffer.concat([gte, Buffer.of(0xff)]) });
