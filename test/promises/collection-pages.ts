@@ -2,7 +2,18 @@
 import * as assert from 'uvu/assert';
 import { type QueryPage, typed } from '../../src/index.js';
 import { withClock } from '../fixtures/thread-clock.js';
-import { hourMs, outcome, refused, type Topic, type Trial, times, wrong } from './trial.js';
+import { steady } from './forms.js';
+import {
+  asAnother,
+  hourMs,
+  marked,
+  outcome,
+  refused,
+  type Topic,
+  type Trial,
+  times,
+  wrong,
+} from './trial.js';
 
 interface Task {
   id: number;
@@ -234,6 +245,23 @@ export const collectionPages: Topic = {
     await tasks.put(task(3, { due: wrong<Date>(true) }));
     assert.equal(ids(await tasks.by('byDue').page({ prefix: ['ada', wrong<Date>(true)] })), [3]);
   },
+
+  'the check of types adds no reads to a transaction': marked(
+    { forms: steady },
+    async ({ db, prefix }) => {
+      for (const way of ['tx', 'db']) {
+        const items = await db.collection(prefix + way, { key: ['id'] });
+        await items.put({ id: 1 });
+        let runs = 0;
+        await db.transaction(async (tx) => {
+          await (way === 'tx' ? tx.in(items) : items).get([5]);
+          if (++runs === 1) await asAnother(() => items.put({ id: 1, isChanged: true }));
+          await tx.in(items).put({ id: 5 });
+        });
+        assert.is(runs, 1, way);
+      }
+    },
+  ),
 
   'a bound outside its prefix is refused': async (trial) => {
     const events = await trial.db.collection(trial.prefix, { key: ['tenant', 'time'] });

@@ -115,6 +115,8 @@ const ofKeys: readonly Row[] = [
   ['put', ['a', 'v', { ifVersion: '5' }], /ifVersion is the string '5'/],
   ['put', ['a', 'v', Object.create({ ifVersion: 1 })], /own property/],
   ['put', ['a', 'v', { ifNoneMatch: '*' }], /mean ifAbsent/],
+  ['put', ['a', 'v', { EX: 60 }], /milliseconds/],
+  ['batch', [[put('a')], { skipDuplicates: true }], /fails the whole write/],
   ['put', ['a', 'v', { NX: true }], /mean ifAbsent/],
   ['put', ['a', 'v', { transaction: {} }], /method of tx/],
   ['batch', [[{ ...put('a'), ifabsent: true }]], /mean ifAbsent/],
@@ -134,6 +136,7 @@ const ofKeys: readonly Row[] = [
 const ofLevels: readonly Row[] = [
   ['watch', ['a'], anObject],
   ['watch', [{ revision: 1 }], /mean since/],
+  ['watch', [{ from: 1 }], /mean since/],
   ['watch', [{ filter: () => false }], /no option filter/],
   ['watch', [{ gte: 'a', gt: 'b' }], /gt is beside gte/],
   ['count', [{ lte: 'b', lt: 'a' }], /lt is beside lte/],
@@ -198,7 +201,7 @@ export const mistakes: Topic = {
   'a transaction refuses them': async ({ db, prefix }) => {
     const sublevel = db.sublevel(prefix);
     await sublevel.put('a', 'old');
-    const rows = [...clears, ...scans, ...ofKeys];
+    const rows: Row[] = [...clears, ...scans, ...ofKeys, ['in', [Promise.resolve()], /await it/]];
     await refusesAll(rows, (call) => sublevel.transaction((tx) => call(wrong(tx))));
     assert.equal(await sublevel.iterator().all(), [['a', 'old']]);
   },

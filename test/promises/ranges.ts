@@ -3,7 +3,18 @@ import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Tuple } from '../../src/index.js';
-import { fill, large, marked, numbered, put, refused, type Topic, take, wrong } from './trial.js';
+import {
+  errorOf,
+  fill,
+  large,
+  marked,
+  numbered,
+  put,
+  refused,
+  type Topic,
+  take,
+  wrong,
+} from './trial.js';
 
 const names = ['a', 'b', 'b:', 'b:1', 'b:2', 'b:😀', 'b;', 'c'];
 const ofPrefix = ['b:', 'b:1', 'b:2', 'b:😀'];
@@ -161,6 +172,9 @@ export const ranges: Topic = {
       { gte: ['order', 1], lt: ['order', '9'] },
       { gte: ['paid', 0], lte: ['paid', 9] },
       { lt: ['paid', '2031'] },
+      { lt: ['paid', Infinity] },
+      { gte: ['order', '1'], lt: ['order', Infinity] },
+      { gte: [7, 0], lt: [7, Infinity] },
       { lt: [true] },
       { prefix: ['order', '3'] },
       { prefix: ['order'], lt: [4] },
@@ -173,6 +187,20 @@ export const ranges: Topic = {
       await tx.put(['order', 'draft'], 'v');
       assert.is(await tx.count({ prefix: ['order'], gte: ['order', 'a'], lt: ['order', 'z'] }), 1);
     });
+  },
+
+  'a range of numbers with an infinite end passes other types': async ({ db, prefix, own }) => {
+    const level = db.sublevel(prefix, { keyEncoding: 'tuple' });
+    await level.put(['room', 'topic'], 'v');
+    for (const [low, high] of [[0, Infinity] as const, [-Infinity, 9] as const]) {
+      const range = { gte: ['room', low], lte: ['room', high] };
+      await own(level.watch(range)).started();
+      await level.clear(range);
+      assert.equal(await level.keys(range).all(), []);
+      assert.is(await level.transaction((tx) => tx.count(range)), 0);
+    }
+    assert.is(await level.count(), 1);
+    assert.match((await errorOf(level.count({ gte: ['room', 0] }))).message, 'infinite');
   },
 
   'a clear that checks its bounds keeps its place among the writes': async ({ db, prefix }) => {

@@ -405,6 +405,24 @@ export const transactions: Topic = {
     assert.is(await carts.get('a'), undefined);
   },
 
+  'an update as text keeps bytes that are no text': async ({ db, prefix }) => {
+    const [files, bytes] = [db.sublevel(prefix), Buffer.of(255, 216, 255)];
+    const [same, asBytes] = [(value?: string) => value, { valueEncoding: 'buffer' }];
+    await files.put('photo', bytes, asBytes);
+    for (const call of [
+      () => files.update('photo', same),
+      () => db.update(`${files.prefix}photo`, same),
+      () => files.transaction((tx) => tx.update('photo', same)),
+    ]) {
+      await refused('THEMIS_CONFIG_INVALID', call);
+    }
+    await files.update('photo', () => undefined);
+    await files.update('photo', same, asBytes);
+    assert.equal(await files.get('photo', asBytes), bytes);
+    await files.put('text', '\ufffd');
+    assert.is(await files.update('text', (text) => `${text}!`), '\ufffd!');
+  },
+
   'the condition of an update counts though it writes nothing': async ({ db, keys: [a, b] }) => {
     await db.put(a, 'v');
     const { version = 0 } = (await db.getEntry(a)) ?? {};

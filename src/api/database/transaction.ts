@@ -3,6 +3,7 @@
  * encodings or in those of a sublevel. Reads go through abstract-level, with the transaction among
  * their options; writes pass the hooks at the call, and are kept until the commit.
  */
+import { isUtf8 } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
 import type {
   AbstractClearOptions,
@@ -339,6 +340,10 @@ export class Transaction<K = string, V = string> {
     }
     this.#run.writes.requireLease(options);
     const old = await this.#resuming(this.#get(key(), options));
+    const isGarbled =
+      typeof old === 'string' &&
+      old.includes('\ufffd') &&
+      (await this.#resuming(this.#isNoText(key(), options)));
     const value = await (call === undefined
       ? change(old)
       : runChange(call, () => this.#run.scope.run(change, old)));
@@ -349,6 +354,11 @@ export class Transaction<K = string, V = string> {
       }
       await this.#run.writes.check(this.#storedKey(key(), options), options);
       return value;
+    }
+    if (isGarbled) {
+      throw invalid(
+        "The stored value is no UTF-8, so update() would destroy it; give valueEncoding: 'buffer'.",
+      );
     }
     const isNew =
       old === undefined || options.ttlMs !== undefined || options.expiresMs !== undefined;
@@ -361,6 +371,14 @@ export class Transaction<K = string, V = string> {
       call,
     );
     return value;
+  }
+
+  /** Whether the encoding is `utf8`, and the stored bytes are not. */
+  async #isNoText(key: K, options: UpdateOptions): Promise<boolean> {
+    const encoding = levelIn(this.#level, options).valueEncoding(options.valueEncoding as 'utf8');
+    if (builtInOf(encoding)?.name !== 'utf8+buffer') return false;
+    const stored = await this.#get(key, { ...options, valueEncoding: 'buffer' });
+    return stored !== undefined && !isUtf8(stored as Buffer);
   }
 
   /** Throws THEMIS_CONFIG_INVALID if an update's function changed a JSON value, and returned none. */

@@ -4,6 +4,7 @@
  *
  * Tuples have no schema, so the stored keys decide. An element is refused if keys begin with the
  * elements before it, its *head*, and none of these keys continues with the element's type.
+ * Two bounds that are both numbers at an element, one of them infinite, ask for numbers, and pass.
  */
 import { evictOldest, invalid, isBytes, type KeyRange } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
@@ -59,10 +60,10 @@ export async function storedParts(
 }
 
 /** `what` names the stored element. */
-export function typeMismatch(what: string, part: unknown, stored: unknown): Error {
+export function typeMismatch(what: string, part: unknown, stored: unknown, advice = ''): Error {
   return invalid(
     `${what} has the type ${partType(stored)}, and a key or bound for it has the type ` +
-      `${partType(part)}. Different types never match; convert the value.`,
+      `${partType(part)}. Different types never match; convert the value.${advice}`,
   );
 }
 
@@ -123,7 +124,7 @@ function foundIn(root: object, prefix: string): FoundTypes {
   return found;
 }
 
-/** Takes the prefix and the bounds of a range. Null if all of their types were found before. */
+/** Takes the prefix, the lower and the upper bound. Null if all of their types were found before. */
 export function boundCheckFor(level: AnyLevel, given: readonly unknown[]): BoundCheck | null {
   const root = rootOf(level) as object;
   const prefix = root === level ? '' : prefixOf(level);
@@ -133,20 +134,39 @@ export function boundCheckFor(level: AnyLevel, given: readonly unknown[]): Bound
   if (unchecked.length === 0 || prefix.includes('!$')) return null;
   // The caller may reuse its arrays.
   const copies = unchecked.map((tuple) => decodeTuple(encodeTuple(tuple)));
+  const ofNumbers = openNumbers(given[1], given[2]);
   return async (keys) => {
     const firstKey = (gte: Buffer, lt: Buffer) => firstOwnKey(keys, prefix, gte, lt);
     const stored = { prefix: Buffer.from(prefix), firstKey };
-    for (const tuple of copies) await checkTuple(stored, found, tuple);
+    for (const tuple of copies) await checkTuple(stored, found, tuple, ofNumbers);
   };
 }
 
-async function checkTuple(stored: StoredTuples, found: FoundTypes, tuple: readonly unknown[]) {
+/** For each element, whether both bounds are numbers, and one is infinite. */
+function openNumbers(low: unknown, high: unknown): boolean[] {
+  if (!Array.isArray(low) || !Array.isArray(high)) return [];
+  return low.map((part, at) => {
+    const ends = [part, high[at]];
+    return ends.every((end) => typeof end === 'number') && !ends.every(Number.isFinite);
+  });
+}
+
+const amongOthers = ' For the numbers among other types, give both bounds, one of them infinite.';
+
+async function checkTuple(
+  stored: StoredTuples,
+  found: FoundTypes,
+  tuple: readonly unknown[],
+  ofNumbers: readonly boolean[],
+) {
   for (let at = found.countIn(tuple); at < tuple.length; at++) {
     const parts = await storedParts(stored, tuple.slice(0, at), tuple[at]);
     if (parts === undefined) return;
     found.add(parts);
     if (partType(parts[at]) === partType(tuple[at])) continue;
-    throw typeMismatch(`Element ${at} of the stored keys`, tuple[at], parts[at]);
+    if (ofNumbers[at]) return;
+    const advice = typeof tuple[at] === 'number' ? amongOthers : '';
+    throw typeMismatch(`Element ${at} of the stored keys`, tuple[at], parts[at], advice);
   }
 }
 

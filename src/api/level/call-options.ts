@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { HeldLease } from '../../protocols/leases/index.js';
 import { invalid, withoutSecrets } from '../../runtime/base/index.js';
-import { meantBy } from './near-misses.js';
+import { meantBy, suggestion } from './near-misses.js';
 
 export interface ValueRule {
   readonly accepts: (value: unknown) => boolean;
@@ -144,7 +144,7 @@ export class OptionsCheck {
     const lower = name.toLowerCase();
     const meant = meantBy(name, this.#suggested);
     if (Object.hasOwn(foreign, lower)) return { kind: 'miss', advice: `${foreign[lower]}.`, meant };
-    if (meant !== null) return { kind: 'miss', advice: `did you mean ${meant}?`, meant };
+    if (meant !== null) return { kind: 'miss', advice: suggestion(name, meant), meant };
     const refused = meantBy(name, Object.keys(refuses));
     if (refused === null) return { kind: 'unknown' };
     return { kind: 'refused', advice: `as for ${refused}, ${refuses[refused]}` };

@@ -11,7 +11,11 @@ type Keys = Parameters<BoundCheck>[0];
  * Reads committed keys, so that the check causes no conflict. Before a refusal it reads again in
  * the transaction, whose own writes may have the type.
  */
-export function checkBounds(check: BoundCheck, committed: Keys, attempt?: Keys): Promise<void> {
+export function checkBounds<Reader>(
+  check: (keys: Reader) => Promise<void>,
+  committed: Reader,
+  attempt?: Reader,
+): Promise<void> {
   return check(committed).catch((error: unknown) => {
     if (attempt === undefined || !isThemisError(error, 'THEMIS_CONFIG_INVALID')) throw error;
     return check(attempt);

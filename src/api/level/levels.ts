@@ -36,6 +36,7 @@ export interface KeyOptions extends SignalOptions {
 /** Throws THEMIS_CONFIG_INVALID if it is not a sublevel. */
 export function levelOf<K, V>(sublevel: Sublevel<K, V>): AbstractLevel<Uint8Array, K, V> {
   if (sublevel instanceof AbstractLevel) return sublevel;
+  if (sublevel instanceof Promise) throw invalid('That is a promise; await it first.');
   throw invalid('That is no sublevel; give what db.sublevel(name) returned.');
 }
 

@@ -20,7 +20,7 @@ const synonyms: ReadonlyMap<string, readonly string[]> = new Map(
     lease: 'lock fence fencingToken leaseToken',
     waitMs: 'wait timeout timeoutMs',
     bytesMax: 'maxBytes',
-    since: 'position version after revision startRevision cursor',
+    since: 'position version after revision startRevision cursor from',
     sinceMs: 'since',
     windowSeconds: 'window',
     readsPerSecond: 'reads',
@@ -46,4 +46,19 @@ export function meantBy(name: string, known: readonly string[]): string | null {
   if (synonym !== undefined) return synonym;
   const isNear = (option: string) => option.length >= misspelledLengthMin || option === lower;
   return nearestWord(name, known.filter(isNear));
+}
+
+/** How an option differs from its synonyms. */
+const differences: ReadonlyMap<string, string> = new Map([
+  ['ttlMs', ' It counts milliseconds.'],
+  ['expiresMs', ' It counts milliseconds since 1970.'],
+  ['since', ' It takes a position; gte takes a key.'],
+]);
+
+/** Completes "There is no option `name`; …". */
+export function suggestion(name: string, meant: string): string {
+  if (name === 'skipDuplicates') {
+    return 'ifAbsent fails the whole write, so put each key with it, and catch the errors.';
+  }
+  return `did you mean ${meant}?${differences.get(meant) ?? ''}`;
 }

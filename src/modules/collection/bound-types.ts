@@ -4,6 +4,8 @@
  * once for each field and type.
  */
 import {
+  checkBounds,
+  committedKeys,
   decodeTuple,
   partType,
   storedParts,
@@ -11,31 +13,37 @@ import {
   typeNumber,
 } from '../../api/level/index.js';
 import { copyOfData } from '../common/index.js';
-import type { CollectionReader } from './definition.js';
+import type { ByteDatabase, CollectionReader } from './definition.js';
 import { type GivenBounds, isSamePart, rangeNames, type Sorting } from './ranges.js';
 import type { QueryOptions } from './types.js';
 
 /** Rejects with THEMIS_CONFIG_INVALID. */
 export type TypeCheck = (reader: CollectionReader, options: QueryOptions) => Promise<void>;
 
+type Tuples = Parameters<typeof storedParts>[0];
+
+/** `route`: further options of the scans. */
 export function tuplesIn(
   reader: CollectionReader,
   { prefix, nulls }: Sorting,
   { snapshot, signal }: QueryOptions,
-): Parameters<typeof storedParts>[0] {
+  route: object = {},
+): Tuples {
   const firstKey = async (gte: Buffer, lt: Buffer) => {
     const range = { gte, lt, limit: 1, keyEncoding: 'buffer', snapshot, signal } as const;
-    return (await reader.keys(range).all())[0];
+    return (await reader.keys({ ...range, ...route }).all())[0];
   };
   return { prefix, nulls, firstKey };
 }
 
 export class BoundTypes {
+  readonly #db: ByteDatabase;
   readonly #collection: string;
   /** By the prefix of a sorting: for each field, a bit for each type that was found there. */
   readonly #checked = new Map<Buffer, Uint8Array>();
 
-  constructor(collection: string) {
+  constructor(db: ByteDatabase, collection: string) {
+    this.#db = db;
     this.#collection = collection;
   }
 
@@ -59,8 +67,14 @@ export class BoundTypes {
     if (isKnown) return null;
     const scope = startsWith === undefined ? (prefix ?? []) : [...(prefix ?? []), startsWith];
     const tuples = copyOfData([scope, ...rangeNames.map((name) => bounds[name] ?? [])]);
+    const check = async (stored: Tuples): Promise<void> => {
+      for (const parts of tuples) await this.#check(stored, sorting, parts);
+    };
     return async (reader, options) => {
-      for (const parts of tuples) await this.#check(reader, sorting, parts, options);
+      const db = this.#db;
+      const route = { transaction: db[committedKeys](options.snapshot) };
+      const own = reader === db ? undefined : tuplesIn(reader, sorting, options);
+      await checkBounds(check, tuplesIn(db, sorting, options, route), own);
     };
   }
 
@@ -76,20 +90,11 @@ export class BoundTypes {
     }
   }
 
-  async #check(
-    reader: CollectionReader,
-    sorting: Sorting,
-    parts: readonly unknown[],
-    options: QueryOptions,
-  ): Promise<void> {
+  async #check(tuples: Tuples, sorting: Sorting, parts: readonly unknown[]): Promise<void> {
     const checked = this.#checkedIn(sorting);
     for (const [at, part] of parts.entries()) {
       if (isChecked(checked, at, part)) continue;
-      const stored = await storedParts(
-        tuplesIn(reader, sorting, options),
-        parts.slice(0, at),
-        part,
-      );
+      const stored = await storedParts(tuples, parts.slice(0, at), part);
       if (stored === undefined) return;
       checked.set(checked.map((bits, field) => bits | (1 << typeNumber(stored[field]))));
       if (!isChecked(checked, at, part)) throw this.#mismatch(sorting.fields[at], part, stored[at]);

@@ -1,7 +1,7 @@
 /** Checks the arguments of modules. No hook gets their options, so an unknown one is refused. */
 import type { AbstractSublevelOptions } from 'abstract-level';
 import type { SublevelOf } from '../../api/database/index.js';
-import { checkGuard, isOptions, meantBy, shown } from '../../api/level/index.js';
+import { checkGuard, isOptions, meantBy, shown, suggestion } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 
 /** A database in any form and with any encodings. */
@@ -35,7 +35,7 @@ export function optionsAmong<T extends object>(
 
 function unknownOption(name: string, names: readonly string[]): Error {
   const meant = meantBy(name, names);
-  const advice = meant === null ? `give ${names.join(', ')}.` : `did you mean ${meant}?`;
+  const advice = meant === null ? `give ${names.join(', ')}.` : suggestion(name, meant);
   return invalid(`There is no option ${name}; ${advice}`);
 }
 
