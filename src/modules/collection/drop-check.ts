@@ -39,8 +39,10 @@ export class DropCheck {
   resultOf<T>(
     reading: T | Promise<T>,
     reader: CollectionReader,
-    options: QueryOptions,
+    { snapshot, signal }: QueryOptions,
   ): T | Promise<T> {
+    // The caller may change its options after the call.
+    const options = { snapshot, signal };
     if (reader !== this.#db || options.snapshot !== undefined)
       return Promise.all([reading, this.#checkIn(reader, options)]).then(([result]) => result);
     const checked = (result: T) =>
