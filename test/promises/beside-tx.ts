@@ -2,16 +2,18 @@
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { type Themis, type Transaction, typed } from '../../src/index.js';
+import { openMemory, type Themis, type Transaction, typed } from '../../src/index.js';
 import { openQueue } from '../../src/modules/queue/index.js';
 import { steady } from './forms.js';
-import { crowd } from './internals.js';
+import { contextsAtOnce } from './internals.js';
 import {
   all,
+  asAnother,
   type Check,
   chunks,
   gate,
   marked,
+  numbered,
   once,
   outcome,
   put,
@@ -22,6 +24,8 @@ import {
 } from './trial.js';
 
 const nested = 'THEMIS_TRANSACTION_NESTED';
+
+const crowd = 40;
 
 type Call<T> = () => Promise<T>;
 
@@ -71,6 +75,16 @@ const reads: Record<string, (db: Themis, key: string) => Promise<unknown>> = {
   },
 };
 
+/** The callbacks that it returns have one source, and so one ration of async contexts. */
+function busy<T>(work: (tx: Transaction) => Promise<T> | T) {
+  return (ofBusyCallback: Transaction) => work(ofBusyCallback);
+}
+
+async function useUpContexts(): Promise<void> {
+  await using db = await openMemory();
+  await all(times(contextsAtOnce, () => db.transaction(busy(() => undefined))));
+}
+
 /** Each of several callbacks appends to what `read` gives it. */
 async function losesNoAppend(
   db: Themis,
@@ -79,7 +93,9 @@ async function losesNoAppend(
   read: (tx: Transaction) => Promise<unknown>,
 ): Promise<void> {
   await db.put(key, '+');
-  await all(times(count, () => db.transaction(async (tx) => tx.put(key, `${await read(tx)}+`))));
+  await all(
+    times(count, () => db.transaction(busy(async (tx) => tx.put(key, `${await read(tx)}+`)))),
+  );
   assert.is(await db.get(key), '+'.repeat(count + 1));
 }
 
@@ -121,7 +137,8 @@ export const besideTx: Topic = {
 
   'a write is refused in each of a crowd of callbacks': async ({ db, keys: [a, b] }) => {
     for (const [name, way] of Object.entries(ways)) {
-      const slip = () => outcome(db.transaction((tx) => way(() => db.put(a, 'v'), tx, b)));
+      await useUpContexts();
+      const slip = () => outcome(db.transaction(busy((tx) => way(() => db.put(a, 'v'), tx, b))));
       assert.equal([name, new Set(await all(times(crowd, slip)))], [name, new Set([nested])]);
     }
     assert.is(await db.get(a), undefined);
@@ -139,6 +156,7 @@ export const besideTx: Topic = {
     async ({ db, prefix, keys: [, b] }) => {
       for (const [name, way] of Object.entries(ways)) {
         const key = prefix + name;
+        await useUpContexts();
         await losesNoAppend(db, key, crowd, (tx) => way(() => db.get(key), tx, b));
       }
     },
@@ -177,6 +195,27 @@ export const besideTx: Topic = {
     assert.equal(found, [['old', undefined], false, [a]]);
   },
 
+  'a read that others share outlasts a conflict and the transaction': marked(
+    { forms: steady },
+    async ({ db, prefix, own }) => {
+      const sublevel = db.sublevel(prefix);
+      const names = numbered('k', 3_000);
+      await sublevel.batch(names.map((name) => put(name)));
+      const [first = '', last = ''] = [names[0], names.at(-1)];
+      let runs = 0;
+      const found: unknown[] = [];
+      const [keys, head] = await db.transaction(async (tx) => {
+        await tx.in(sublevel).get(first);
+        if (++runs === 1) await asAnother(() => sublevel.put(last, 'between'));
+        found.push(await sublevel.get(last));
+        const iterator = own(sublevel.keys());
+        return [iterator, await iterator.nextv(10)] as const;
+      });
+      assert.equal(new Set(found), new Set(['between']));
+      assert.equal([...head, ...(await keys.all())], names);
+    },
+  ),
+
   'a read that would undo a write of tx fails the transaction': async ({ db, keys: [a] }) => {
     const append = async (tx: Transaction) => tx.put(a, `${(await db.get(a)) ?? ''}+`);
     const twice = db.transaction((tx) => append(tx).then(() => append(tx)));
@@ -201,7 +240,8 @@ export const besideTx: Topic = {
       if (++waiting === crowd) entered.open();
       await rest.opened;
     };
-    const running = all(times(crowd, () => db.transaction(wait)));
+    await useUpContexts();
+    const running = all(times(crowd, () => db.transaction(busy(wait))));
     await entered.opened;
     await all<unknown>([db.put(a, 'v'), db.update(b, () => 'v')]).finally(rest.open);
     await running;

@@ -64,5 +64,5 @@ export async function ownWritesPassed(work: () => Promise<unknown>): Promise<num
   return steps;
 }
 
-/** Before Node.js 24, some of so many callbacks run without an async context. */
-export const crowd = limits.contextsPerSecond + 16;
+/** Before Node.js 24, a callback has no async context after so many runs. */
+export const { contextsAtOnce } = limits;

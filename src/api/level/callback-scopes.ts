@@ -22,7 +22,7 @@ import {
 import { harmless, must, Waiters } from '../../runtime/base/index.js';
 import { atEndOfTick } from '../../runtime/io/index.js';
 import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
-import { RationedContext } from './rationed-context.js';
+import { type Ration, RationedContext, refill, unlimited } from './rationed-context.js';
 
 const tick = Promise.resolve();
 const ignore = (): void => undefined;
@@ -78,8 +78,8 @@ export function ownScope(): CallbackScope | null {
 /** The open scope of this store whose context the running code has. */
 export function inheritedScope(transactions: Transactions): CallbackScope | null {
   const scope = callbackContext.value?.ofStore(transactions) ?? null;
-  // The callbacks of this program make calls that only a context shows.
-  if (scope !== null) callbackContext.liftRation();
+  // This callback makes calls that only a context shows.
+  if (scope?.ration) refill(scope.ration);
   return scope;
 }
 
@@ -113,7 +113,8 @@ export class CallbackScope {
   readonly attempt: Attempt;
   readonly writes: RunWrites;
   readonly outer: CallbackScope | null;
-  hasContext = false;
+  /** Null for a run without a context. */
+  ration: Ration | null = null;
   /** The last error that a method of `tx` gave to the callback. */
   failure: unknown = null;
   /** The keys that inherited calls have written; null for none. */
@@ -141,6 +142,10 @@ export class CallbackScope {
     this.outer = outer;
   }
 
+  get hasContext(): boolean {
+    return this.ration !== null;
+  }
+
   /** This scope or one around it, if it is open and of this store. */
   ofStore(transactions: Transactions): CallbackScope | null {
     if (this.transactions === transactions && this.attempt.isOpen) return this;
@@ -162,7 +167,7 @@ export class CallbackScope {
   /** `callback` is the application's function. */
   begin(callback: object, nowMs: number, needsContext: boolean): void {
     this.#frame = awaiting.take(this);
-    this.hasContext = needsContext || callbackContext.takeRation(callback, nowMs);
+    this.ration = callbackContext.takeFrom(callback, nowMs) ?? (needsContext ? unlimited : null);
     if (this.hasContext) callbackContext.enter();
   }
 

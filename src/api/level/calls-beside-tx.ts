@@ -3,15 +3,14 @@
  * See callback-scopes.ts for the terms.
  *
  *              read                                     write
- *   own        the attempt answers it, without the      is refused, and fails the transaction
- *              run's writes
+ *   own        the attempt answers it: see              is refused, and fails the transaction
+ *              stored-reads.ts
  *   inherited  the store answers it, and the callback   takes effect; the transaction fails once
  *              runs again unless the attempt agrees     such writes have spoiled two of its runs
  *
  * An inherited call may be another request's, so it is never refused or delayed.
  */
 import {
-  type Attempt,
   joined,
   type KeySpan,
   nameOf,
@@ -23,9 +22,9 @@ import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.j
 import { limits } from '../../runtime/config/index.js';
 import { type CallbackScope, inheritedScope, ownScope } from './callback-scopes.js';
 import { quotedKey } from './key-text.js';
+import { whenStored } from './stored-reads.js';
 
 type WrittenKeys = readonly { readonly key: Uint8Array }[] | KeyRange;
-export type AttemptReads = Pick<Attempt, 'get' | 'getMany' | 'iterate'>;
 type Found = Uint8Array | boolean | undefined;
 
 /** The open scope of this store whose own call is running. */
@@ -47,8 +46,9 @@ function refuseWrite(scope: CallbackScope, written: WrittenKeys): never {
   const key = Array.isArray(written) ? written[0]?.key : undefined;
   const what = key === undefined ? 'makes a write or a transaction' : `writes ${quotedKey(key)}`;
   const message =
-    `The callback of a transaction ${what} through the database; nothing was written. Use tx, ` +
-    'or tx.in(…) for a sublevel, a collection or a queue, and pass tx to helper functions.';
+    `The callback of a transaction ${what} through the database. That is refused, and so ` +
+    'is the transaction. Use tx, or tx.in(…) for a sublevel, a collection or a queue, ' +
+    'and pass tx to helper functions. Open collections before the transaction.';
   const error = new ThemisError('THEMIS_TRANSACTION_NESTED', message);
   scope.writes.refuse(error);
   throw error;
@@ -76,19 +76,6 @@ function spanOfKey(name: string): KeySpan {
   return { low: name, high: name };
 }
 
-/** The reads of a run as the database makes them: they find none of its writes. */
-export function storedReads({ attempt, writes }: CallbackScope): AttemptReads {
-  const getMany = (keys: readonly Uint8Array[], keysOnly?: boolean) => {
-    writes.noteStoredRead(keys);
-    return attempt.withoutWrites(() => attempt.getMany(keys, keysOnly));
-  };
-  return {
-    get: async (key) => (await getMany([key]))[0],
-    getMany,
-    iterate: (range) => attempt.withoutWrites(() => attempt.iterate(range)),
-  };
-}
-
 /**
  * For an own read that only the store can answer. Adds the key to the reads of the run, and
  * resolves when the store has the value that the run would find.
@@ -96,13 +83,6 @@ export function storedReads({ attempt, writes }: CallbackScope): AttemptReads {
 export async function joinKey({ attempt, writes }: CallbackScope, key: Uint8Array): Promise<void> {
   writes.noteStoredRead([key]);
   await whenStored(attempt, key);
-}
-
-/** Unlike a get, the cursor of an attempt waits until what it reads is committed. */
-async function whenStored(attempt: Attempt, key: Uint8Array): Promise<void> {
-  const range = { gte: key, lte: key, keysOnly: true };
-  const cursor = attempt.withoutWrites(() => attempt.iterate(range));
-  await cursor.nextv(2).finally(() => cursor.close());
 }
 
 /**
