@@ -113,6 +113,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
   'Devices of large values (addDevice)': ({ db }) => {
     return worksOr(async () => {
       await db.removeDevice((await db.addDevice(temporaryFolder(), { spare: true })).number);
+      assert.match(String(await db.removeDevice('0' as never).catch(String)), 'type string');
     });
   },
   'batchVersioned over several shards': async ({ db, keys }) => {

@@ -2,10 +2,11 @@
  * "Options of calls" and "Encodings" of docs/reference/OPTIONS.md: an ordinary mistake loses
  * nothing.
  */
+import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import * as assert from 'uvu/assert';
 import type { Themis } from '../../src/index.js';
-import { chunks, fill, isOfLostLeader, outcome, put, refused, type Topic, wrong } from './trial.js';
+import { fill, isOfLostLeader, outcome, put, refused, type Topic, wrong } from './trial.js';
 
 /** A database, a sublevel or a transaction, as a program without types sees it. */
 type Untyped = Record<string, (...args: unknown[]) => unknown>;
@@ -53,6 +54,7 @@ const clears: readonly Row[] = [
   ['clear', [{ gte: 'a', filter: () => false }], /del or batch/],
   ['clear', [{ key: 'a' }], /del or batch/],
   ['clear', [{ sublevel: undefined }], /sublevel is undefined/],
+  ['clear', [{ sublevel: null }], /sublevel is null/],
   ['clear', [{ prefix: 'a' }, { limit: 1 }], /one object/],
   ['clear', [{ lte: 'b', lt: 'a' }], /lt is beside lte/],
   ['clear', [{ gte: 'a', tenant: 7 }], /no option tenant/],
@@ -71,6 +73,7 @@ const scans = ['iterator', 'keys', 'values', 'count'].flatMap((method): Row[] =>
   [method, [{ limit: -2 }], /limit is -2/],
   [method, [{ reverse: 'false' }], /true or false/],
   [method, [{ prefix: undefined }], /prefix is undefined/],
+  [method, [{ sublevel: undefined }], /sublevel is undefined/],
   [method, [{ start: 'a' }], /mean gte/],
   [method, [{ end: 'a' }], /mean lt/],
   [method, [{ cursor: 'a' }], /mean gt/],
@@ -87,7 +90,7 @@ const scans = ['iterator', 'keys', 'values', 'count'].flatMap((method): Row[] =>
   [method, [{ gt: {} }], /keyEncoding/],
 ]);
 
-const guards = ['ifVersion', 'lease'].flatMap((name): Row[] => {
+const guards = ['ifVersion', 'lease', 'sublevel'].flatMap((name): Row[] => {
   const [missing, advice] = [{ [name]: undefined }, new RegExp(`${name} is undefined`)];
   return [
     ['put', ['a', 'v', missing], advice],
@@ -102,6 +105,9 @@ const guards = ['ifVersion', 'lease'].flatMap((name): Row[] => {
 
 const ofKeys: readonly Row[] = [
   ...guards,
+  ...['get', 'has', 'getEntry'].map(
+    (method): Row => [method, ['a', { sublevel: undefined }], /sublevel is undefined/],
+  ),
   ['put', ['a', 'v', { version: 1 }], /mean ifVersion/],
   ['put', ['a', 'v', { upsert: false }], /ifVersion and ifAbsent/],
   ['increment', ['a', 1, { version: 1 }], /update does/],
@@ -147,9 +153,14 @@ const ofLevels: readonly Row[] = [
   ['watch', [{ limit: 1 }], /no limit/],
   ['transaction', [() => 1, { timeout: 1 }], /mean timeoutMs/],
   ['transaction', [() => 1, { prefix: 'a' }], /calls of tx/],
-  ['putStream', ['a', chunks('v'), 60], /ttlMs/],
+  ['putStream', ['a', ['v'], 60], /ttlMs/],
   ['stat', ['a', 'b'], anObject],
-  ['sublevel', [7], /name of a sublevel/],
+  ['watch', [{ sublevel: undefined }], /sublevel is undefined/],
+  ['approximateSize', [{ sublevel: undefined }], /sublevel is undefined/],
+  ['putStream', ['a', ['v'], { sublevel: undefined }], /sublevel is undefined/],
+  ['sublevel', [7], /name of a sublevel is 7; give String/],
+  ['sublevel', [['a', undefined]], /is undefined; give a string/],
+  ['sublevel', [undefined], /is undefined; give a string/],
   ['sublevel', [[]], /name of a sublevel/],
   ['sublevel', ['s', 'json'], anObject],
   ['sublevel', ['s', { ttl: 1 }], /mean ttlMs/],
@@ -176,6 +187,8 @@ const destroyed: readonly (readonly [encoding: string, values: readonly unknown[
   ['base64', ['no base64!', 'hello']],
   ['json', [new Map([[1, 2]]), { tags: [new Set([1])] }, Promise.resolve(1), Number.NaN, () => 1]],
   ['json', [{ cents: Number.NaN }, [[-Infinity]], { at: new Date(Number.NaN) }]],
+  ['json', [new Blob(['v']), { file: new File(['v'], 'f') }, [new Blob(['v']).stream()]]],
+  ['json', [{ upload: Readable.from(['v']) }]],
   ['tuple', ['a', [undefined], [Number.NaN], [{}], ['\ud800']]],
 ];
 
@@ -218,6 +231,14 @@ export const mistakes: Topic = {
     ];
     await refusesAll(rows, (call) => call(wrong(own(db.batch().put(a, 'v')))));
     assert.is(await db.get(a), undefined);
+  },
+
+  'an async prewrite hook is refused': async ({ db, prefix }) => {
+    const hook = async () => undefined;
+    const rows = [hook, hook.bind(null)].map((one): Row => ['add', [one], /cannot be async/]);
+    for (const { hooks } of [db, db.sublevel(prefix), db.sublevel(prefix, { ttlMs: 1000 })]) {
+      await refusesAll(rows, (call) => call(wrong(hooks.prewrite)));
+    }
   },
 
   'arguments that mean no harm pass': async ({ db, prefix }) => {

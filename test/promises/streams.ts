@@ -1,5 +1,6 @@
 /** "Streams" of docs/learn/LARGE-VALUES.md. */
 import { Blob } from 'node:buffer';
+import { once } from 'node:events';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
@@ -28,6 +29,38 @@ function stalled(): PassThrough {
 }
 
 export const streams: Topic = {
+  'a stream whose bytes flow to another reader is stored whole, or refused': async ({
+    db,
+    keys: [a],
+  }) => {
+    const [heard, piped] = [stalled(), stalled()];
+    piped.pipe(new PassThrough({ highWaterMark: 1 }));
+    await Promise.all([once(heard, 'data'), once(piped, 'data')]);
+    for (const source of [heard, piped]) await refused(invalid, db.putStream(a, source.end('!')));
+    assert.is(await db.get(a), undefined);
+
+    let seen = '';
+    const observed = stalled().end('!');
+    observed.on('data', (chunk) => {
+      seen += chunk;
+    });
+    await db.putStream(a, observed);
+    assert.equal([await db.get(a), seen], ['begun!', 'begun!']);
+
+    const headed = stalled();
+    headed.read(2);
+    await db.putStream(a, headed.end('!'));
+    assert.is(await db.get(a), 'gun!');
+  },
+
+  'of two calls with one stream, the first stores all of it': async ({ db, keys: [a, b] }) => {
+    const parts = ['x', 'y', 'z'];
+    for (const source of [Readable.from(parts), chunks(...parts), new Blob(parts).stream()]) {
+      await Promise.all([db.putStream(a, source), refused(invalid, db.putStream(b, source))]);
+      assert.equal(await db.getMany([a, b]), ['xyz', undefined]);
+    }
+  },
+
   'getStream refuses a closed snapshot': async ({ db, keys: [a], takeSnapshot }) => {
     await db.put(a, 'v');
     const snapshot = await takeSnapshot(db);

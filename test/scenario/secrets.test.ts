@@ -31,7 +31,8 @@ test('no call repeats a secret, or makes it the name of a folder', async () => {
   await using db = await openMemory();
   const directory = `${folder}/d`;
   const node = (options: object) => startNode({ directory, certificates: null, ...options });
-  const paths = [...urls, pem];
+  const wrapped = urls.flatMap((url) => [`"${url}"`, ` ${url}`]);
+  const paths = [...urls, ...wrapped, `jdbc:postgresql://${host}/shop?password=${secret}`, pem];
   const rows: [readonly string[], (value: string) => Promise<unknown>][] = [
     [paths, (path) => open(path)],
     [paths, (path) => open(directory, { devices: [path] })],

@@ -21,12 +21,14 @@ import {
   addEncodings,
   callOptions,
   chainedBatch,
+  checkGuard,
   directScan,
   endOfSublevel,
   entryFormOf,
   forParent,
   forwarded,
   guardCalls,
+  guardHooks,
   type IteratorOptions,
   isHooked,
   isOptions,
@@ -39,6 +41,7 @@ import {
   type ScanName,
   type StoreLevel,
   type StreamOptions,
+  shown,
   versionOfWrite,
   withEncodings,
   withStrictDefaults,
@@ -197,6 +200,7 @@ export class ThemisSublevel<Parent, K, V>
     checkTtl(ttlMs);
     super(parent, name, withEncodings(withStrictDefaults(parent as AnyLevel, options)));
     addEncodings(this, options);
+    guardHooks(this);
     this.#root = root as RootDatabase<K, V>;
     this.#running = running;
     this.ttlMs = ttlMs ?? (parent instanceof ThemisSublevel ? parent.ttlMs : undefined);
@@ -328,7 +332,7 @@ export class ThemisSublevel<Parent, K, V>
     return this.deferAsync(() => this.#root.increment(kept(), by, options));
   }
 
-  putStream(
+  async putStream(
     key: K | Uint8Array,
     source: AsyncIterable<Uint8Array | string>,
     options?: PutStreamOptions,
@@ -513,6 +517,7 @@ export class ThemisSublevel<Parent, K, V>
   #here<T extends KeyOptions>(options: T | undefined): T {
     // The database refuses an argument that is no object of options.
     if (options && !isOptions(options)) return options;
+    if (options && 'sublevel' in options) checkGuard(options, 'sublevel');
     return { ...options, sublevel: options?.sublevel ?? this } as T;
   }
 }
@@ -530,8 +535,11 @@ export function checkSublevel<T extends object>(
   options: T | undefined,
 ): Partial<T> {
   const names = [name].flat();
-  if (names.length === 0 || names.some((one) => typeof one !== 'string')) {
-    throw invalid('The name of a sublevel is a string, or an array of strings; give String(id).');
+  const wrong = names.length === 0 ? [name] : names.filter((one) => typeof one !== 'string');
+  if (wrong.length > 0) {
+    const isId = typeof wrong[0] === 'number' || typeof wrong[0] === 'bigint';
+    const wanted = isId ? 'String(id)' : 'a string, or an array of strings';
+    throw invalid(`The name of a sublevel is ${shown(wrong[0])}; give ${wanted}.`);
   }
   const checked = callOptions.sublevel.check(options, !Reflect.get(parent.hooks.newsub, 'noop'));
   if (isReserved in checked) return checked;

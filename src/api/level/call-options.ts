@@ -151,16 +151,18 @@ export class OptionsCheck {
   }
 }
 
-/** A guard keeps a write from taking effect, so one that is `undefined` must not pass for none. */
+/** Without its guard a call would do more, so one that is `undefined` must not pass for none. */
 function isGuard(name: string): boolean {
-  return name === 'lease' || name === 'ifVersion';
+  return name === 'lease' || name === 'ifVersion' || name === 'sublevel';
 }
 
 /** Throws THEMIS_CONFIG_INVALID if this property of the options is a guard without a value. */
 export function checkGuard(options: object, name: string): void {
   if (!isGuard(name) || Reflect.get(options, name) !== undefined) return;
-  if (name === 'lease') {
-    throw invalid('lease is undefined; give the result of db.lease(), or leave the option out.');
+  if (name !== 'ifVersion') {
+    throw invalid(
+      `${name} is undefined; give the result of db.${name}(), or leave the option out.`,
+    );
   }
   // `{ ifVersion: entry?.version, ifAbsent: !entry }` has a condition in either case.
   if (Reflect.get(options, 'ifAbsent') === true) return;

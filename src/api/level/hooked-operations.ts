@@ -90,7 +90,10 @@ class LevelPass {
           error,
         );
       }
-      return this.#encodedOwn(this.#checked({ ...operation, type, sublevel }));
+      const changed = { ...operation, type };
+      // A listener may pass the operation to `batch`, which refuses `sublevel: undefined`.
+      if (changed.sublevel !== sublevel) changed.sublevel = sublevel ?? null;
+      return this.#encodedOwn(this.#checked(changed));
     });
     return added.length === 0 ? own : [...own, ...added.map((one) => this.#encoded(one))];
   }

@@ -141,8 +141,8 @@ export function clearedRange<T extends GivenRange>(
   }
   const empty = (['gte', 'gt'] as const).find((name) => isEmpty(Object(options[name])));
   if (empty !== undefined) throw invalid(`${empty} is empty; give a key, or leave the option out.`);
-  if ('sublevel' in options && (options.sublevel ?? null) === null) {
-    throw invalid(`sublevel is ${options.sublevel}; give a sublevel, or leave the option out.`);
+  if ('sublevel' in options && options.sublevel === null) {
+    throw invalid('sublevel is null; give a sublevel, or leave the option out.');
   }
   // abstract-level's test suite has no clear with only two bounds at one end.
   const range = levelRange(level, options, isLevelCall && given.length - absent.length === 4);

@@ -469,6 +469,10 @@ function statusOf(device: DeviceView): DeviceStatus {
 function checkKnown(devices: DeviceSet, number: number): void {
   if (devices.devices.some((device) => device.number === number)) return;
   const known = devices.devices.map((device) => `${device.number} (${device.path})`).join(', ');
-  const message = `There is no device ${String(number)}; there are ${known || 'none'}.`;
+  const fault =
+    typeof number === 'number'
+      ? `There is no device ${number}`
+      : `The device has the type ${typeof number}, so give its number`;
+  const message = `${fault}; there are ${known || 'none'}.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

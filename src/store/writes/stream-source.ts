@@ -23,8 +23,10 @@ export interface SourceOptions {
   readonly bytesMax?: number | undefined;
 }
 
-/** Iterators that were already used. A generator is its own iterator, so a second use is empty. */
-const readBefore = new WeakSet<ChunkIterator>();
+/** The Readables and iterators that calls have taken. A generator is its own iterator. */
+const uses = new WeakMap<object, 'begun' | 'ended'>();
+
+const ignore = (): void => undefined;
 
 /** Invariants: one read is pending at a time; no chunk beyond `bytesMax` is returned. */
 export class StreamSource {
@@ -52,13 +54,20 @@ export class StreamSource {
     this.restoreOwner = restoreOwner;
     // Its iterator listens for errors only while it reads. One that comes before or later, when
     // a client goes away, would end the process.
-    if (source instanceof Readable) source.on('error', () => undefined);
+    if (source instanceof Readable) source.on('error', ignore);
     this.#source = source;
     this.#iterator = iteratorOf(source);
+    if (uses.get(this.#consumed) === 'begun') throw takenStream();
+    if (source instanceof Readable) stopFlow(source);
     this.signal = signal;
     this.#bytesMax = bytesMax ?? Number.POSITIVE_INFINITY;
-    this.#wasRead = Readable.isDisturbed(source as Readable) || readBefore.has(this.#iterator);
-    readBefore.add(this.#iterator);
+    this.#wasRead = Readable.isDisturbed(source as Readable) || uses.has(this.#consumed);
+    uses.set(this.#consumed, 'begun');
+  }
+
+  /** The object that gives each chunk only once. */
+  get #consumed(): object {
+    return this.#source instanceof Readable ? this.#source : this.#iterator;
   }
 
   /**
@@ -69,6 +78,7 @@ export class StreamSource {
   async next(): Promise<Uint8Array | null> {
     const result = await this.#read();
     if (result.done === true) {
+      uses.set(this.#consumed, 'ended');
       if (this.#isEmpty && this.#wasRead) {
         throw invalid('The stream was read to its end before; give one that nobody has read.');
       }
@@ -99,7 +109,7 @@ export class StreamSource {
     }
     // Does not wait: a stalled stream returns late, or never.
     const returned = new Promise((resolve) => resolve(this.#iterator.return?.()));
-    const drop = (): unknown => isStream && source.resume();
+    const drop = (): unknown => isStream && source.off('readable', ignore).resume();
     returned.then(drop, drop);
   }
 
@@ -140,13 +150,38 @@ function checkOptions(signal: unknown, bytesMax: unknown): void {
   }
 }
 
+function takenStream(): ThemisError {
+  return invalid('Another reader has taken the stream; give each reader a stream of its own.');
+}
+
+/**
+ * Keeps the bytes of a flowing stream until the first read; its listeners then get each chunk that
+ * is read. Throws THEMIS_CONFIG_INVALID if bytes have already flowed away.
+ */
+function stopFlow(source: Readable): void {
+  // A pipe pauses its source while the destination is full.
+  const isPiped = Reflect.get(source, '_readableState')?.pipes?.length > 0;
+  if (source.readableEnded || !(source.readableFlowing || isPiped)) return;
+  if (source.readableDidRead) {
+    throw invalid(
+      'The stream has already given bytes to a listener of data or a pipe; ' +
+        'add those right before putStream, with no await in between.',
+    );
+  }
+  // Unlike `pause`, this outlasts a `resume` of the other reader.
+  source.on('readable', ignore);
+}
+
 function iteratorOf(source: unknown): ChunkIterator {
   if (typeof source === 'string' || isBytes(source)) {
     throw invalid('A stream is needed, not its bytes; write those with put.');
   }
   // Only `cancel` may destroy the stream.
   if (source instanceof Readable) return source.iterator({ destroyOnReturn: false });
-  if (source instanceof ReadableStream) return chunksOf(source.getReader());
+  if (source instanceof ReadableStream) {
+    if (source.locked) throw takenStream();
+    return chunksOf(source.getReader());
+  }
   if (isIterable<AsyncIterable<unknown>>(source, Symbol.asyncIterator)) {
     return source[Symbol.asyncIterator]();
   }
