@@ -29,7 +29,9 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-function fragmentsOf(store: PlainStore): number {
+/** Without those that are only kept for watches. */
+async function fragmentsOf(store: PlainStore): Promise<number> {
+  await store.blobs.dropReplaced();
   return store.blobs.devices.reduce((sum, { fragments }) => sum + fragments, 0);
 }
 
@@ -108,18 +110,18 @@ test('what was replaced or deleted is forgotten; what a snapshot reads is not', 
   const { store } = await openOn(newMachine(), onDevices);
   await store.put(key, large('one'));
   await store.put(bytesOf('other'), large('other'));
-  assert.is(fragmentsOf(store), 6);
+  assert.is(await fragmentsOf(store), 6);
   const version = store.acquireSnapshot();
   await store.put(key, large('two'));
   await store.delete(bytesOf('other'));
   await settle();
-  assert.is(fragmentsOf(store), 9, 'the snapshot needs both');
+  assert.is(await fragmentsOf(store), 9, 'the snapshot needs both');
   assert.is(textOf(await store.get(key, version)), textOf(large('one')));
   assert.is(textOf(await store.get(bytesOf('other'), version)), textOf(large('other')));
   store.releaseSnapshot(version);
   await store.put(bytesOf('small'), bytesOf('s'));
   await settle();
-  assert.is(fragmentsOf(store), 3, 'only the present value is left');
+  assert.is(await fragmentsOf(store), 3, 'only the present value is left');
   assert.equal([...(await contentsOf(store)).keys()], ['key', 'small']);
   await store.close();
 });
@@ -142,7 +144,7 @@ test('fragments of a write that was cut off before its name are collected', asyn
   assert.ok(listed.length > 0);
   const again = await openOn(cut, onDevices, cut.files, volumes);
   await settle();
-  assert.is(fragmentsOf(again.store), 3, 'the garbage is gone');
+  assert.is(await fragmentsOf(again.store), 3, 'the garbage is gone');
   assert.is(await again.store.get(bytesOf('lost')), undefined);
   assert.is(textOf(await again.store.get(key)), textOf(large('one')));
   await again.store.close();
@@ -256,13 +258,13 @@ test('a log that fails while dead values are forgotten is a finding, not a rejec
   const { findings } = store.health();
   assert.ok(findings.some((finding) => /still take space on the devices: .*EIO/.test(finding)));
   assert.is(textOf(await store.get(key)), textOf(large('two')), 'what is there can be read');
-  assert.is(fragmentsOf(store), 6, 'the old value stays, since the log may still name it');
+  assert.is(await fragmentsOf(store), 6, 'the old value stays, since the log may still name it');
   await finished(codeOfFailure(store.close()), () => backend.tick());
   process.off('unhandledRejection', note);
   faulty.heal();
   const again = await openOn(machine, options);
   await settle();
-  assert.is(fragmentsOf(again.store), 3, 'the next open forgets one of them');
+  assert.is(await fragmentsOf(again.store), 3, 'the next open forgets one of them');
   await finished(again.store.close(), () => again.backend.tick());
 });
 
