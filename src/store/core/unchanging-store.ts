@@ -16,7 +16,10 @@ async function refuse(): Promise<never> {
 export function unchangingStore(store: PublicStore): PublicStore {
   const { transactions, unfinished = unfinishedOver(async () => new Map()) } = store;
   return {
-    order: new OrderedWrites({ timers: nodeTimers(), flush: refuse }),
+    // An update may end without a write.
+    order: Object.assign(new OrderedWrites({ timers: nodeTimers(), flush: refuse }), {
+      whenVisible: () => null,
+    }),
     put: refuse,
     delete: refuse,
     write: refuse,
