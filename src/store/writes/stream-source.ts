@@ -107,9 +107,11 @@ export class StreamSource {
       source.destroy();
       return;
     }
+    // Each removal of such a listener stops the flow a tick later, so it precedes the resume.
+    if (isStream && source.listeners('readable').includes(ignore)) source.off('readable', ignore);
     // Does not wait: a stalled stream returns late, or never.
     const returned = new Promise((resolve) => resolve(this.#iterator.return?.()));
-    const drop = (): unknown => isStream && source.off('readable', ignore).resume();
+    const drop = (): unknown => isStream && source.resume();
     returned.then(drop, drop);
   }
 
