@@ -25,6 +25,7 @@ export type ServedStore = Pick<
   | 'acquireSnapshot'
   | 'releaseSnapshot'
   | 'changes'
+  | 'watches'
   | 'space'
   | 'blobs'
 >;
@@ -74,6 +75,7 @@ export function countedStore(store: PublicStore): ServedStore {
     acquireSnapshot: () => store.acquireSnapshot(),
     releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
     changes: (range) => store.changes(range),
+    watches: store.watches,
     space,
     blobs,
   };

@@ -125,7 +125,10 @@ function wholeStoreAsShard(store: ServedStore): ServedShard {
     release: (version) => store.releaseSnapshot(version),
     stat: (key) => store.stat(key),
     space: store.space,
-    changes: (range) => store.changes(range),
+    changes: (range) => {
+      store.watches.keepReplacedValues?.();
+      return store.changes(range);
+    },
     transactions: store.transactions,
   };
 }

@@ -42,6 +42,8 @@ export interface StoreWatches {
   readonly originalEnds?: readonly number[] | undefined;
   /** Throws THEMIS_CONFIG_INVALID, THEMIS_REVISION_COMPACTED and THEMIS_ACROSS_SHARDS. */
   open(range: KeyRange, since?: WatchSince): CommitStream;
+  /** For a watch of another process, which reads the values itself. */
+  keepReplacedValues?(): void;
 }
 
 /** Invariant: a group has at most one reader, which leaves the map when it closes. */
@@ -99,7 +101,7 @@ export class Watches implements StoreWatches {
     };
     const stream = new ChangeStream(options, start);
     if (bytesMax === undefined) return stream;
-    this.#store.keepReplacedValues?.();
+    this.keepReplacedValues();
     const { timers } = this.logs;
     return new FilledStream({
       stream,
@@ -108,6 +110,10 @@ export class Watches implements StoreWatches {
       timers,
       isOpen: this.#isOpen,
     });
+  }
+
+  keepReplacedValues(): void {
+    this.#store.keepReplacedValues?.();
   }
 
   /** Ends all streams. */
