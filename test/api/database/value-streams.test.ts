@@ -94,7 +94,7 @@ const bad: readonly (readonly [string, () => unknown, string, Options?])[] = [
   ['the same for a small one', () => chunks('12345'), 'THEMIS_VALUE_TOO_LARGE', { bytesMax: 4 }],
   ['a length that is none', () => chunks('1'), 'THEMIS_CONFIG_INVALID', { bytesMax: -1 }],
   ['was read to its end', readToItsEnd, 'THEMIS_CONFIG_INVALID'],
-  ['a web stream that was read', readResponse, 'ERR_INVALID_STATE'],
+  ['a web stream that was read', readResponse, 'THEMIS_CONFIG_INVALID'],
   ...[undefined, null, 5, 'text', part, {}, [1], new Blob([])].map(
     (source) => [`is ${typeof source}`, () => source, 'THEMIS_CONFIG_INVALID'] as const,
   ),

@@ -19,7 +19,7 @@ const later = Buffer.concat([identity, Buffer.from('\x09\x053.0.0 and more')]);
 for (const [name, greeting, level, version] of [
   ['no greeting', undefined, 0, '0.1.0'],
   ['an identity alone', identity, 1, '0.1.0'],
-  ['the greeting of this release', current, 6, packageVersion()],
+  ['the greeting of this release', current, 7, packageVersion()],
   ['a greeting with later fields', later, 9, '3.0.0'],
 ] as const) {
   test(`${name} means feature level ${level}`, async () => {
