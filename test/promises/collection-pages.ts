@@ -76,18 +76,16 @@ export const collectionPages: Topic = {
     const released = { name: 'old', fields: ['a.b'], unique: false, id: 'i', state: 'ready' };
     await db.put(`!$!${prefix}`, JSON.stringify({ format: 1, key: ['id'], indexes: [released] }));
     for (const added of [['a.b'], { fields: ['id'], nulls: 'first' }] as const) {
-      const things = await db.collection(prefix, { key: ['id'], indexes: { added } });
+      const things = await db.collection(prefix, { key: ['id'], indexes: { old: ['a.b'], added } });
       await things.putMany([
         { id: 1, a: { b: 1 } },
         { id: 2, 'a.b': 2 },
       ]);
-      assert.is(await db.count({ prefix: `!$${prefix}$old!` }), 1);
+      assert.equal(ids(await things.by('old').page()), [2]);
       assert.equal([await things.by('added').count(), await format()], [2, 2]);
       await things.dropIndex('added');
       assert.is(await format(), 1);
     }
-    const withOld = db.collection(prefix, { key: ['id'], indexes: { old: ['a.b'] } });
-    await refused('THEMIS_COLLECTION_CHANGED', withOld);
   },
 
   'an index that cannot reach the value that it names is refused': async ({ db, prefix }) => {

@@ -68,11 +68,10 @@ function plannedIndex(
   const [has, wants] = [stored, wanted].map(({ fields, unique, nulls }) =>
     JSON.stringify({ fields, unique, nulls }),
   );
-  if (has === wants && stored.hasPaths === wanted.hasPaths) return stored;
-  const why = has === wants ? 'of Themis 0.3.0, which follows no paths' : `with ${has}`;
+  if (has === wants) return stored;
   const advice =
     'give the new index another name, and call dropIndex when no process uses the old one';
-  throw definitionChanged(layout, `has an index ${wanted.name} ${why}; ${advice}`);
+  throw definitionChanged(layout, `has an index ${wanted.name} with ${has}; ${advice}`);
 }
 
 function plannedShape(layout: CollectionLayout, found: StoredDefinition | undefined): StoredShape {
