@@ -211,15 +211,6 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisCertificateExpires",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 2 }]
-  - name: 'ThemisCertificateExpires: seven days at a node of 0.1.0'
-    interval: 1m
-    input_series:
-      - { series: 'themis_certificate_expiry_seconds{job="bad",instance="a"}', values: 600000x90 }
-      - { series: 'themis_certificate_expiry_seconds{job="ok",instance="b"}', values: 700000x90 }
-    promql_expr_test:
-      - expr: count by (job) (ALERTS{alertname="ThemisCertificateExpires",alertstate="firing"})
-        eval_time: 75m
-        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
   - name: 'ThemisArchiveLags: a node that is cut off does not count'
     interval: 1m
     input_series:

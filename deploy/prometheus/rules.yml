@@ -158,11 +158,7 @@ groups:
           summary: '{{ $labels.instance }} has repaired a damaged file ({{ $labels.kind }}).'
           runbook: docs/RUNBOOKS.md#themisfilerepaired
       - alert: ThemisCertificateExpires
-        # The second part is for nodes of 0.1.0, which lack the first gauge.
-        expr: |
-          max by (job, instance) (themis_certificates_expiring) > 0
-          or min by (job, instance) (themis_certificate_expiry_seconds) < 7 * 86400
-          unless on (job, instance) themis_certificates_expiring
+        expr: max by (job, instance) (themis_certificates_expiring) > 0
         for: 1m
         keep_firing_for: 5m
         labels: { severity: warning }

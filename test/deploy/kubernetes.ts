@@ -19,8 +19,8 @@ import { Kubelet, type NodeStop } from './kubelet.js';
 import type { Pod } from './pod.js';
 
 const chart = pathOf('deploy/helm');
-/** The commit of 0.1.0c, the first release with a chart. */
-const released = 'dcc745e3';
+/** The commit of the previous release. */
+const released = '92ebf6cd7';
 const hosts = new Hosts();
 const plane = await ControlPlane.start(hosts);
 const kubelet = new Kubelet(hosts, plane);

@@ -13,8 +13,8 @@ export const fiveBugs: readonly PlantedBug[] = [
   {
     name: 'five: a founding ignores the zones',
     file: 'src/cluster/member/directory/founding.js',
-    find: 'return hasZones &&',
-    replace: 'return false &&',
+    find: 'return hasZones ?',
+    replace: 'return false ?',
     test: 'test/protocols/metadata/zones.test.js',
     expects: 'a new cluster has the best spread',
   },
@@ -43,11 +43,11 @@ export const fiveBugs: readonly PlantedBug[] = [
     expects: 'an embedded cluster keeps all its replicas',
   },
   {
-    name: 'five: a node of an earlier release joins',
+    name: 'five: a node of the previous release joins after the ratchet has moved',
     file: 'src/cluster/member/directory/directory-leader.js',
-    find: '!honoursReplicas(request)',
-    replace: 'false',
+    find: 'request.featureLevel, clusterLevel(known)',
+    replace: 'request.featureLevel, 0',
     test: 'test/cluster/member/directory/directory-leader.test.js',
-    expects: 'five replicas begin when all nodes have the release',
+    expects: 'the ratchet moves once',
   },
 ];

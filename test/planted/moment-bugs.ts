@@ -7,7 +7,7 @@ export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'shards do not pause for a snapshot',
     file: 'src/cluster/router/cut-taker.js',
-    find: `this.#form === 'embedded'`,
+    find: `this.#deps.form === 'embedded'`,
     replace: `true`,
     test,
     expects: 'a snapshot shows no write without one that was acknowledged before its call',

@@ -76,15 +76,14 @@ const steps = {
   takeOverJob: () => takeOverJob(queue('reports', { claimMs })),
   startSagas: () => startSagas(db),
   finishSagas: () => finishSagas(db),
-  async startLoad(name: string, allowsUnknown = false): Promise<void> {
-    load = new Load(db, await orders(), name, allowsUnknown);
+  async startLoad(name: string): Promise<void> {
+    load = new Load(db, await orders(), name);
   },
   async advanceLoad(count: number): Promise<Ledger> {
     await load.advance(count);
     return load.ledger;
   },
   stopLoad: () => load.stop(),
-  repeatedCommits: async () => load.repeated,
   writeBulk: (name: string) => writeBulk(db, name),
   async verify(versions: Versions | null, ledger: Ledger): Promise<void> {
     await despiteBusyHost(() => verifyContents(db, versions));
@@ -98,14 +97,6 @@ const steps = {
   async awaitArchive(): Promise<void> {
     const calledMs = Date.now();
     while (((await db.info()).archive?.archivedMs ?? 0) <= calledMs) await delay(50);
-  },
-  /** At nodes of an earlier release. */
-  async refuseVersions(): Promise<void> {
-    for (const options of [{}, { ifAbsent: true }]) {
-      const written = db.putVersioned('versioned', Buffer.from('v'), options);
-      await assert.rejects(written, { code: 'THEMIS_CALL_UNKNOWN', message: /Upgrade it/ });
-    }
-    assert.equal(await db.get('versioned'), undefined);
   },
   /** Returns the token. */
   async takeLease(name: string, ttlMs: number): Promise<number> {
@@ -153,25 +144,6 @@ const steps = {
     }
     await watch.close();
     await snapshot.close();
-  },
-  /** Commits that exceed a log file of 1 MiB are refused for certain; plain puts work. */
-  async exceedSegment(): Promise<void> {
-    const large = Buffer.alloc(1_500_000);
-    const keys = Array.from({ length: 8 }, (_, at) => `exceeding-${at}`);
-    const refusal = { code: 'THEMIS_BATCH_TOO_LARGE' };
-    const claimed = db.put('exceeding-0', large, { ifAbsent: true });
-    await assert.rejects(claimed, { ...refusal, message: /earlier Themis/ });
-    for (const protocol of ['two-phase', 'percolator', 'three-phase'] as const) {
-      const committed = db.transaction(
-        async (tx) => {
-          for (const key of keys) await tx.put(key, key === keys[0] ? large : Buffer.from('v'));
-        },
-        { protocol },
-      );
-      await assert.rejects(committed, refusal);
-    }
-    assert.ok(!(await db.hasMany(keys)).includes(true));
-    for (const key of keys) await db.put(key, large);
   },
   /** Waits until all replicas vote, large values have all fragments and no transaction is open. */
   async settle(shards: number | null): Promise<void> {

@@ -15,26 +15,20 @@ import { fileURLToPath } from 'node:url';
 import { childEnvironment } from '../runner/execute.js';
 
 /**
- * `coordinator`: nodes commit for their clients.
  * `current folders`: it opens a folder that this checkout has written.
  * `migrations`: it writes a collection to which a later release has added defaults.
  * `modules`: collections and queues.
- * `receipts`: the next leader knows the outcome of a commit whose node has stopped.
- * `rollback`: it opens every such folder, and its nodes can replace current ones under load.
+ * `rollback`: it opens every such folder.
  */
 type Feature =
   | 'archive'
-  | 'coordinator'
   | 'current folders'
-  | 'drain'
   | 'leases'
   | 'migrations'
   | 'modules'
-  | 'receipts'
   | 'rollback'
   | 'sagas in backups'
-  | 'shared folders'
-  | 'versioned writes';
+  | 'shared folders';
 
 export interface Release {
   /** As in docs/run/UPGRADES.md. */
@@ -45,19 +39,13 @@ export interface Release {
 
 const since040: readonly Feature[] = ['migrations'];
 const since030: readonly Feature[] = ['modules', 'rollback', ...since040];
-const since020: readonly Feature[] = [
-  'current folders',
-  'receipts',
-  'shared folders',
-  'versioned writes',
-  ...since030,
-];
+const since020: readonly Feature[] = ['current folders', 'shared folders', ...since030];
 
 export const releases: readonly Release[] = [
   {
     name: '0.1.0b',
     commit: '01a06ffdcb74c6408a3355f14ed076d401b8eda3',
-    lacks: ['archive', 'coordinator', 'drain', 'leases', 'sagas in backups', ...since020],
+    lacks: ['archive', 'leases', 'sagas in backups', ...since020],
   },
   { name: '0.1.0c', commit: 'dcc745e3c666522e1b40ddc54b69f1b5893da2e2', lacks: since020 },
   { name: '0.2.0', commit: '1ca27a3d47d49cd73764bbfe1d3ac3cc102d5f7f', lacks: since030 },

@@ -58,18 +58,7 @@ export async function writeBulk(db: Database, name: string): Promise<Ledger> {
   return { [writer]: bulk.batches };
 }
 
-/**
- * At nodes of 0.1.0, a commit over several shards may end with an unknown outcome when its leader
- * stops (docs/run/UPGRADES.md). A write within one shard never may.
- */
-function isUnknownCommit(kind: Kind, error: unknown): boolean {
-  return kind !== 'put' && kind !== '{batch}' && codeOf(error) === 'THEMIS_OUTCOME_UNKNOWN';
-}
-
 export class Load {
-  /** Commits over several shards whose outcome was unknown, and that were repeated. */
-  repeated = 0;
-  readonly #allowsUnknown: boolean;
   readonly #acknowledged = new Map<string, number>();
   readonly #failures: string[] = [];
   readonly #tasks: Promise<void>[] = [];
@@ -77,12 +66,11 @@ export class Load {
   #onProgress = (): void => undefined;
 
   /** `name` must differ from that of every earlier load on the same store. */
-  constructor(db: Database, orders: Orders | null, name: string, allowsUnknown: boolean) {
-    this.#allowsUnknown = allowsUnknown;
+  constructor(db: Database, orders: Orders | null, name: string) {
     for (const kind of kinds) {
-      this.#startWriter(`load/${name}/${kind}`, async (writer, operation) => {
-        while (!(await this.#attempt(db, kind, writer, operation))) this.repeated++;
-      });
+      this.#startWriter(`load/${name}/${kind}`, (writer, operation) =>
+        perform(db, kind, writer, operation),
+      );
     }
     if (orders === null) return;
     this.#startWriter(`load/${name}/orders`, orders.place);
@@ -132,16 +120,6 @@ export class Load {
       this.#onProgress();
     });
     this.#tasks.push(ended);
-  }
-
-  async #attempt(db: Database, kind: Kind, writer: string, operation: number): Promise<boolean> {
-    try {
-      await perform(db, kind, writer, operation);
-      return true;
-    } catch (error) {
-      if (this.#allowsUnknown && isUnknownCommit(kind, error)) return false;
-      throw error;
-    }
   }
 }
 

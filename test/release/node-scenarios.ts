@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { ConnectOptions, NodeHealth } from '../../src/index.js';
+import { previousRelease } from '../../src/protocols/metadata/index.js';
 import { type Build, type Builds, has, type Release } from './builds.js';
 import { Application, command, NodeProcess } from './processes.js';
 import {
@@ -24,51 +25,31 @@ interface Cluster {
 }
 
 const shards = 4;
+const newerClient = /This client is newer than its cluster/;
 
 export function nodeScenarios(release: Release): Scenarios {
   return {
-    ...everyRelease,
-    ...(!has(release, 'coordinator') && withoutCoordinator),
-    ...(!has(release, 'versioned writes') && withoutVersions),
-    ...(has(release, 'drain') && withDrain),
+    'nodes: folders and a backup of the release, after a split': upgradeFolders,
+    ...(release.name === previousRelease.version ? besidePrevious : besideOlder),
   };
 }
 
-const everyRelease: Scenarios = {
-  'nodes: folders and a backup of the release, after a split': upgradeFolders,
+const besidePrevious: Scenarios = {
   'client: of the release, at current nodes, with TLS': async ({ release, current }, root) => {
     await useCluster(await found(current, root, 'tls'), release);
   },
   'client: of the release, at current nodes, insecure': async ({ release, current }, root) => {
     await useCluster(await found(current, root, 'insecure'), release);
   },
-  'client: current, at nodes of the release, with TLS': async ({ release, current }, root) => {
-    await useCluster(await found(release, root, 'tls'), current);
-  },
-  'client: current, at nodes of the release, insecure': async ({ release, current }, root) => {
-    await useCluster(await found(release, root, 'insecure'), current);
-  },
   'upgrade: node by node under load': upgradeNodeByNode,
-};
-
-const withoutCoordinator: Scenarios = {
-  'client: current, at nodes of the release with small segments': async (builds, root) => {
-    const cluster = await found(builds.release, root, 'insecure', ['--segment-bytes', '1048576']);
-    await (await cluster.connect(builds.current)).run('exceedSegment');
-  },
-};
-
-const withoutVersions: Scenarios = {
-  'client: current, asks nodes of the release for a version': async (
-    { release, current },
-    root,
-  ) => {
-    await (await (await found(release, root, 'insecure')).connect(current)).run('refuseVersions');
-  },
-};
-
-const withDrain: Scenarios = {
   'upgrade: nodes catch up by snapshots of the other build': catchUpBySnapshots,
+};
+
+const besideOlder: Scenarios = {
+  'upgrade: node by node is refused': async ({ release, current }, root) => {
+    const cluster = await found(release, root, 'insecure');
+    await assert.rejects(cluster.connect(current), newerClient);
+  },
 };
 
 /** Each start of a node gets the flags. */
@@ -136,13 +117,7 @@ async function upgradeFolders({ release, current }: Builds, root: string): Promi
   await verifyCopy(restorer, join(root, 'restored'), backupLedger);
   if (has(release, 'sagas in backups')) await restorer.run('finishSagas');
 
-  if (has(release, 'current folders')) {
-    await Promise.all(cluster.nodes.map((node) => node.kill()));
-    await Promise.all(cluster.nodes.map((node) => node.restart(release)));
-    await (await cluster.connect(release)).run('verify', versions, written);
-    return;
-  }
-  // One node is away at a time, since a node of 0.1.0b waits for a peer before it opens its files.
+  // The ratchet has moved. One node is away at a time: some releases wait for a peer first.
   for (const node of cluster.nodes) {
     await node.kill();
     await assert.rejects(node.restart(release), /THEMIS_FORMAT_NEWER/);
@@ -168,52 +143,48 @@ async function verifyReleases(cluster: Cluster, current: Build, names: readonly 
 }
 
 /**
- * The steps of docs/run/UPGRADES.md, while a client of each build writes and holds a lease, and the
- * nodes ship an archive. No call may fail. Only a release without receipts may leave the outcome
- * of a commit over several shards unknown. Where the release allows it, the nodes then go back in
- * the same way.
+ * The steps of docs/run/UPGRADES.md, while two clients of the release write and hold a lease, and
+ * the nodes ship an archive. No call may fail. Two nodes go back once, before the ratchet moves.
  */
 async function upgradeNodeByNode({ release, current }: Builds, root: string): Promise<void> {
-  const archive = has(release, 'archive') ? join(root, 'archive') : null;
-  const cluster = await found(release, root, 'tls', archive === null ? [] : ['--archive', archive]);
-  const [old, upgraded] = [await cluster.connect(release), await cluster.connect(current)];
-  const clients = [old, upgraded];
-  const holders = has(release, 'leases') ? clients : [];
-  const allowsUnknown = !has(release, 'receipts');
+  const archive = join(root, 'archive');
+  const cluster = await found(release, root, 'tls', ['--archive', archive]);
+  const old = await cluster.connect(release);
+  const clients = [old, await cluster.connect(release)];
   const versions = await old.run('fill');
   await old.run('startSagas');
-  await Promise.all(holders.map((client, i) => client.run('takeLease', `job-${i}`, 60_000)));
-  await Promise.all(clients.map((one, i) => one.run('startLoad', `client-${i}`, allowsUnknown)));
+  await Promise.all(clients.map((client, i) => client.run('takeLease', `job-${i}`, 60_000)));
+  await Promise.all(clients.map((client, i) => client.run('startLoad', `client-${i}`)));
   const advance = async (): Promise<void> => {
     await Promise.all(clients.map((client) => client.run('advanceLoad', operationsPerPhase)));
-    await Promise.all(holders.map((client) => client.run('writeUnderLease')));
+    await Promise.all(clients.map((client) => client.run('writeUnderLease')));
   };
   await advance();
+  await assert.rejects(cluster.connect(current), newerClient);
   const names = cluster.nodes.map(() => release.name);
-  for (const build of has(release, 'rollback') ? [current, release] : [current]) {
-    for (const [at, node] of cluster.nodes.entries()) {
+  const restart = async (count: number, build: Build): Promise<void> => {
+    for (const [at, node] of cluster.nodes.slice(0, count).entries()) {
       await node.stop();
       await advance();
       await node.restart(build);
       await advance();
       names[at] = build.name;
       await verifyReleases(cluster, current, names);
-      if (has(release, 'modules')) await shareModules(old, upgraded);
     }
-  }
+  };
+  await restart(2, current);
+  await assert.rejects(command(current, 'get', 'any', ...cluster.flags), newerClient);
+  await restart(2, release);
+  await restart(3, current);
+
+  const upgraded = await cluster.connect(current);
+  await shareModules(old, upgraded);
   const ledgers = await Promise.all(clients.map((client) => client.run('stopLoad')));
-  const ledger = Object.assign({}, ...ledgers);
-  for (const client of clients) await client.run('verify', versions, ledger);
+  const ledger = Object.assign(await write(upgraded, 'current'), ...ledgers);
+  for (const client of [old, upgraded]) await client.run('verify', versions, ledger);
   await old.run('settle', shards);
-  if (archive !== null) {
-    await upgraded.run('awaitArchive');
-    await verifyArchive(current, [archive], join(root, 'restored'), ledger);
-  }
-  if (!allowsUnknown) return;
-  const repeated = await Promise.all(clients.map((client) => client.run('repeatedCommits')));
-  console.log(
-    `Commits with an unknown outcome, release and current client: ${repeated.join(', ')}`,
-  );
+  await upgraded.run('awaitArchive');
+  await verifyArchive(current, [archive], join(root, 'restored'), ledger);
 }
 
 /** Each client queries the collection, and runs the jobs of the other. */
@@ -237,7 +208,7 @@ async function catchUpBySnapshots({ release, current }: Builds, root: string): P
   ]);
   const [first, second, third] = cluster.nodes;
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
-  const client = await cluster.connect(current);
+  const client = await cluster.connect(release);
   const versions = await client.run('fill');
   const ledger = {};
   const verifyAt = async (node: number): Promise<void> => {

@@ -65,7 +65,7 @@ export function storeScenarios(release: Release): Scenarios {
     ...(has(release, 'leases') && withLeases),
     ...(has(release, 'archive') && withArchive),
     ...(has(release, 'modules') && withModules),
-    ...(has(release, 'shared folders') && { 'shared: a rolling restart, and back': shareFolder }),
+    ...(has(release, 'shared folders') && { 'shared: the processes stop together': shareFolder }),
   };
 }
 
@@ -84,10 +84,7 @@ const everyRelease: Scenarios = {
     readWithoutMigration(builds, root, {}),
   'command: reading a store with replicas does not migrate it': (builds, root) =>
     readWithoutMigration(builds, root, { replicas: 3 }),
-  'command: on a store that the other build has open': async ({ release, current }, root) => {
-    await useOpenStore(release, current, join(root, 'of-release'));
-    await useOpenStore(current, release, join(root, 'of-current'));
-  },
+  'command: refuses a store that the release has open': refuseOpenStore,
 };
 
 const withLeases: Scenarios = {
@@ -337,36 +334,24 @@ async function readWithoutMigration(
   else await assert.rejects(read, /THEMIS_FORMAT_NEWER/);
 }
 
-/** A process of the release writes throughout, under owners of both builds. */
+const earlierOwner = /has the store open with an earlier Themis/;
+
 async function shareFolder({ release, current }: Builds, root: string): Promise<void> {
-  const [folder, options] = [join(root, 'store'), { shared: true, cacheBytes: 2 ** 24 }];
-  const [first, old] = [new Application(release), new Application(release)];
-  const next = new Application(current);
-  await first.run('open', folder, options);
-  const versions = await first.run('fill');
+  const [folder, options] = [join(root, 'store'), { shared: true }];
+  const [old, next] = [new Application(release), new Application(current)];
   await old.run('open', folder, options);
-  await next.run('open', folder, { ...options, cacheBytes: 2 ** 25 });
-  await next.run('startLoad', 'next');
-  // The stopped process cannot take the lock, so the current build gets it.
-  old.signal('SIGSTOP');
-  await first.run('close');
-  await next.run('advanceLoad', operationsPerPhase);
-  old.signal('SIGCONT');
-  await old.run('startLoad', 'old');
-  await old.run('advanceLoad', operationsPerPhase);
-  const ofNext = await next.run('stopLoad');
+  const versions = await old.run('fill');
+  await assert.rejects(next.run('open', folder, options), earlierOwner);
+  const ledger = await write(old, 'old');
+  await old.run('close');
+  await next.run('open', folder, options);
+  await next.run('verify', versions, ledger);
   await next.run('close');
-  await old.run('advanceLoad', operationsPerPhase);
-  const ofOld = await old.run('stopLoad');
-  await next.run('open', folder, { shared: true });
-  for (const ledger of [ofNext, ofOld]) await next.run('verify', versions, ledger);
-  for (const application of [next, old]) await application.run('close');
 }
 
-async function useOpenStore(owner: Build, caller: Build, folder: string): Promise<void> {
-  const application = new Application(owner);
+async function refuseOpenStore({ release, current }: Builds, root: string): Promise<void> {
+  const [application, folder] = [new Application(release), join(root, 'store')];
   await application.run('open', folder, {});
-  await command(caller, 'put', 'greeting', 'hello', '--dir', folder);
-  assert.equal((await command(caller, 'get', 'greeting', '--dir', folder)).trim(), 'hello');
+  await assert.rejects(command(current, 'put', 'greeting', 'hello', '--dir', folder), earlierOwner);
   await application.run('close');
 }

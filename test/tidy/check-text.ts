@@ -92,10 +92,10 @@ const unknownCall = /(?<!new ThemisError\(\s*)'THEMIS_CALL_UNKNOWN'/g;
 /** Any file may raise THEMIS_CALL_UNKNOWN. A file that tests for it has a fallback. */
 export function checkFallbacks(tree: Tree): string[] {
   return typeScriptBelow(tree, 'src/')
-    .filter(({ path }) => !/\/legacy(?:\/|\.ts$)|\/rpc\/error-status\.ts$/.test(path))
+    .filter(({ path }) => !path.endsWith('/rpc/error-status.ts'))
     .flatMap(({ path, text }) => {
       return [...text.matchAll(unknownCall)].map(({ index }) => {
-        return `${path}:${lineAt(text, index)}: a fallback for an earlier release; move it to legacy`;
+        return `${path}:${lineAt(text, index)}: a fallback for an earlier release; ask for the level of the cluster`;
       });
     });
 }

@@ -58,13 +58,12 @@ accepts(checkReadMessages, 'a decision by a code', {
 });
 rejects(
   checkFallbacks,
-  'a fallback outside legacy',
+  'a fallback',
   {
     'src/cluster/router/a.ts': "if (isThemisError(error, 'THEMIS_CALL_UNKNOWN')) retry();",
     'src/cluster/router/b.ts': "throw new ThemisError('THEMIS_CALL_UNKNOWN', message);",
-    'src/cluster/router/legacy.ts': "isThemisError(error, 'THEMIS_CALL_UNKNOWN');",
   },
-  'src/cluster/router/a.ts:1: a fallback for an earlier release; move it to legacy',
+  'src/cluster/router/a.ts:1: a fallback for an earlier release; ask for the level of the cluster',
 );
 rejects(
   checkLayers,

@@ -53,7 +53,7 @@ export const checks: readonly Check[] = [
   { says: 'no banned words', run: checkBanned, rule: 'banned' },
   { says: 'no rejection is dropped without a reason', run: checkDroppedErrors, rule: 'dropped' },
   { says: 'no code decides by a message', run: checkReadMessages, rule: 'message' },
-  { says: 'only legacy catches THEMIS_CALL_UNKNOWN', run: checkFallbacks },
+  { says: 'no code catches THEMIS_CALL_UNKNOWN', run: checkFallbacks },
   { says: 'no two types in src have one name', run: checkTypeNames },
   { says: 'no comment begins with What, Who or Whoever', run: checkCommentOpenings },
   { says: 'every folder has tests of its contract', run: checkContracts },

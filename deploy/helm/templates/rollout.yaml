@@ -29,7 +29,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }
 ---
-# The program is part of the chart, so that it runs in the images of earlier releases, too.
+# The program is part of the chart, so that it runs in the image of the previous release, too.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -235,14 +235,6 @@ export class ClientStore extends RoutedStore {
     return this.#timeout?.ofCursor(cursor) ?? cursor;
   }
 
-  /** Throws THEMIS_CALL_UNKNOWN if a node runs a release that ignores version floors. */
-  override async writeFloor(...taken: Parameters<RoutedStore['writeFloor']>): Promise<void> {
-    const old = (await this.#reports()).find(({ report }) => report && !report.hasVersionFloors);
-    if (old === undefined) return super.writeFloor(...taken);
-    const message = `Node ${old.node} runs an earlier Themis, which cannot raise versions. Upgrade it.`;
-    throw new ThemisError('THEMIS_CALL_UNKNOWN', message);
-  }
-
   async status(): Promise<StoreStatus> {
     return statusOf(await this.#reports());
   }

@@ -3,7 +3,7 @@
  * with each. It needs no leader. `connect`, the command line and the console build on it.
  */
 
-import { type Dial, identityOf, type KnownCluster, RpcClient } from '../../network/rpc/index.js';
+import { type Dial, type KnownCluster, RpcClient } from '../../network/rpc/index.js';
 import { CertificateFolder } from '../../network/security/index.js';
 import {
   askEvents,
@@ -26,7 +26,8 @@ import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ClusterReport } from '../../store/contract/index.js';
 import { reportOf } from './cluster-report.js';
 
-export interface ClusterAccessDeps extends Omit<NodeTableDeps, 'clusterId' | 'forwards' | 'mesh'> {
+export interface ClusterAccessDeps
+  extends Omit<NodeTableDeps, 'clusterId' | 'level' | 'forwards' | 'mesh'> {
   /** The newest known list of nodes and shards. */
   readonly cluster: () => KnownCluster;
   /** The addresses that the caller configured, or that its source of nodes lists now. */
@@ -57,7 +58,6 @@ export async function openChannels(
     certificates,
     sessions: {
       openSession: (address: string) => client.shared(address).openSession(),
-      identify: (address: string) => identityOf(client.shared(address)),
       slackMs: () => client.slackMs,
     },
     close() {
@@ -80,6 +80,7 @@ export class ClusterAccess {
     this.#table = new NodeTable({
       ...deps,
       clusterId: () => cluster().clusterId,
+      level: () => cluster().level,
       forwards: () => {
         const listed = new Set(cluster().nodes.map(({ address }) => address));
         return given().filter((address) => !listed.has(address));

@@ -18,8 +18,9 @@ import { type ConnectOptions, validateConnectOptions } from './connect-options.j
  * of its nodes will do; they name the others. The store is used like one of `open`, except that
  * `getSync` is refused.
  *
- * Errors: THEMIS_CONFIG_INVALID, THEMIS_CERTIFICATE_INVALID, THEMIS_UNAUTHENTICATED, and
- * THEMIS_UNAVAILABLE when no node answers for 30 seconds.
+ * Errors: THEMIS_CONFIG_INVALID, THEMIS_CERTIFICATE_INVALID, THEMIS_UNAUTHENTICATED,
+ * THEMIS_UPGRADE_NEEDED while a node runs an earlier release, and THEMIS_UNAVAILABLE when
+ * no node answers for 30 seconds.
  *
  * @example
  * const db = await connect('db-1:7101,db-2:7101', { certificates: './certs' });

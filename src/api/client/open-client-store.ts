@@ -3,6 +3,7 @@
 import type { ResolverDeps } from '../../network/discovery/index.js';
 import { CallPolicy, PeerCalls } from '../../network/resilience/index.js';
 import { clusterOf, type Dial, type RpcClient, statusOf } from '../../network/rpc/index.js';
+import { featureLevel } from '../../protocols/metadata/index.js';
 import { harmless, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
@@ -70,7 +71,13 @@ export async function openClientStore(
     await pause(timers, limits.clientRefreshMs);
     stop.signal.throwIfAborted();
   };
-  const attempt = () => openOnce(places, options, { ...machine, signal: stop.signal });
+  const attempt = () =>
+    openOnce(
+      places,
+      options,
+      { ...machine, signal: stop.signal },
+      startMs + Math.max(waitMs, limits.clientLeadersMs),
+    );
   const opening = retrying(attempt, failed);
   return within(runTimers(timers), deadlineMs, opening, () => {
     const message = `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. ${advice}`;
@@ -96,6 +103,7 @@ async function openOnce(
   places: readonly string[],
   options: ConnectOptions,
   machine: ClientMachine & { readonly signal: AbortSignal },
+  upgradeEndMs: number,
 ): Promise<ClientStore> {
   const { clock, timers, random, keepAlive, signal } = machine;
   const { certificates = null, zone = null, balancer = 'power-of-two', timeoutMs } = options;
@@ -126,6 +134,7 @@ async function openOnce(
     await finder.start();
     const view = await ClusterTracker.open(finder, timers);
     closing.push(view);
+    await requireUpgraded(view, machine, upgradeEndMs);
     isNew = false;
     client.onCertificatesChange(() => {
       presentCertificate(client, [...finder.given, ...view.newest.nodes.map((one) => one.address)]);
@@ -156,6 +165,30 @@ async function openOnce(
     throw error;
   } finally {
     signal.removeEventListener('abort', close);
+  }
+}
+
+/**
+ * A client uses every call of its release, so it needs a cluster of its feature level. That level
+ * rises shortly after the last upgraded node has started, so the client waits for it until `endMs`.
+ */
+async function requireUpgraded(
+  view: ClusterTracker,
+  { clock, timers, signal }: Runtime & { readonly signal: AbortSignal },
+  endMs: number,
+): Promise<void> {
+  while (view.newest.level < featureLevel) {
+    const isEarlierNode = view.newest.level === 0;
+    if (isEarlierNode || clock.monotonicMs() >= endMs) {
+      const message =
+        'This client is newer than its cluster. Upgrade all nodes first, and use the earlier ' +
+        'client until then. A node that is down counts, too: start it, or remove it. ' +
+        '"themis cluster status" shows the release of each node.';
+      throw new ThemisError('THEMIS_UPGRADE_NEEDED', message);
+    }
+    await pause(timers, limits.clientRefreshMs);
+    signal.throwIfAborted();
+    await view.update();
   }
 }
 

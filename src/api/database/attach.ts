@@ -1,7 +1,13 @@
 /** Uses a store through the process that has it open. */
 
 import { Caller } from '../../network/frames/index.js';
-import { ask, DirectLink, greetOwner, RemoteStore } from '../../network/session/index.js';
+import {
+  ask,
+  DirectLink,
+  greetOwner,
+  RemoteStore,
+  requireUpgradedOwner,
+} from '../../network/session/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
@@ -29,8 +35,9 @@ export type Unattached = 'ended' | 'silent';
  * If the owner is a command, waits until it exits or has run for a long time, because its exit
  * would fail every call. So commands that start together take the folder in turns.
  *
- * Throws THEMIS_DEADLINE_EXCEEDED when the owner accepts the call and does not answer, and
- * THEMIS_FORMAT_NEWER when the protocol versions are incompatible.
+ * Throws THEMIS_DEADLINE_EXCEEDED when the owner accepts the call and does not answer,
+ * THEMIS_UPGRADE_NEEDED when it runs an earlier release, and THEMIS_FORMAT_NEWER when
+ * the protocol versions are incompatible.
  */
 export async function attach(folder: string, sublevel?: string): Promise<Themis | Unattached> {
   const release = keepProcessAlive();
@@ -40,12 +47,14 @@ export async function attach(folder: string, sublevel?: string): Promise<Themis 
     const port = await connectTo(folder);
     if (port === null) return 'silent';
     caller = new Caller(port, { timers, keepAlive: keepProcessAlive });
-    const { isCommand, ageMs, storeId } = await greetOwner(caller);
+    const greeting = await greetOwner(caller);
+    const { isCommand, ageMs, storeId } = greeting;
     isAnswered = true;
     const restMs = limits.ownerCommandMs - ageMs;
     if (isCommand && restMs > 0) await ask(caller, 'rest', { ms: restMs });
     // Unlike the greeting, this fails once the owner has closed its store.
     await ask(caller, 'blobs', {});
+    requireUpgradedOwner(greeting);
     const store = new RemoteStore(new DirectLink(caller), storeId);
     const db = new RemoteThemis(folder, { sublevel }, async () => store);
     await db.open();

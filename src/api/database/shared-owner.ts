@@ -109,7 +109,6 @@ class FolderOwner implements SharedOwner {
    * again at the next owner. It opens for long scans, which may need new pins themselves.
    */
   async #drain(): Promise<void> {
-    // Handles of 0.2.0 take no pin for a clear or a stream.
     await within(timers, limits.closeStalledMs, this.#store.order.whenSent());
     for (
       let gateMs = limits.sharedGateMs;

@@ -10,8 +10,9 @@
  *                 zeros up to a whole number of blocks of 4 KiB
  *  end - 4     4  CRC32C of everything before
  *
- * The version is 2 if the cluster has or had five replicas, or was founded by zones: a release
- * before 0.2.0 would place its shards elsewhere. Otherwise it is 1.
+ * The version is 3 once the cluster's ratchet has moved, so that the previous release refuses the
+ * folder. Before that it is 2 if the cluster has or had five replicas, or was founded by zones, and
+ * otherwise 1.
  *
  * It is written aside, synced and renamed, so that a crash leaves the old one or the new one.
  */
@@ -49,12 +50,13 @@ import { type ClusterPorts, portsOf } from './sealed-file.js';
 
 const plainFormat: BlockFormat = { magic: 'THEMISND', version: 1 };
 const placedFormat: BlockFormat = { ...plainFormat, version: 2 };
+const raisedFormat: BlockFormat = { ...plainFormat, version: 3 };
 const textOffset = 20;
 const crcBytes = 4;
 
 interface NodeFile {
   readonly membership: NodeMembership;
-  /** The id in the folder's identity. Absent before the first start, and in earlier releases. */
+  /** The id in the folder's identity. Absent before the first start, and in old folders. */
   readonly nodeId: string | undefined;
 }
 
@@ -221,7 +223,8 @@ function encodeMembership({ membership, nodeId }: NodeFile, kernel: Kernel): Uin
   viewOf(block).setUint32(16, text.length, true);
   block.set(text, textOffset);
   const isPlaced = membership.replicasWanted !== undefined || isPlacedFounding(membership);
-  sealBlock(kernel, block, isPlaced ? placedFormat : plainFormat);
+  const unraised = isPlaced ? placedFormat : plainFormat;
+  sealBlock(kernel, block, membership.level === undefined ? unraised : raisedFormat);
   return block;
 }
 
@@ -229,6 +232,7 @@ function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): Node
   const isWhole = block.length >= limits.blockBytes;
   let seal = isWhole ? checkSeal(kernel, block, plainFormat) : ({ kind: 'bad' } as const);
   if (seal.kind === 'newer') seal = checkSeal(kernel, block, placedFormat);
+  if (seal.kind === 'newer') seal = checkSeal(kernel, block, raisedFormat);
   if (seal.kind === 'newer') {
     const message = `${path} has format ${seal.version}; start it with the newer Themis.`;
     throw new ThemisError('THEMIS_FORMAT_NEWER', message);

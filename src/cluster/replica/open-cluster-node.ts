@@ -249,7 +249,7 @@ function recoveredGroups(
   const refusal = (why: string): ThemisError => {
     const where = damages.map((damage) => `${damageText(damage)}.`);
     const { sequence } = tail.sealed[0] ?? tail;
-    // An earlier release did not store where the log begins.
+    // An old superblock does not say where the log begins.
     if (where.length === 0 && sequence > 1) {
       where.push(`Files before ${segmentName(sequence)} may be missing.`);
     }
@@ -267,7 +267,7 @@ function recoveredGroups(
 }
 
 async function openValues(
-  { backend, options, membership, directory, others, topology, disks }: ClusterNodeOptions,
+  { backend, options, membership, directory, others, topology }: ClusterNodeOptions,
   { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
   log: { readonly spaceLeft: number },
   undo: Undo,
@@ -283,7 +283,7 @@ async function openValues(
   const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
   const zones = () => new Map(topology?.().nodes.map((record) => [record.node, record.zone]));
   const replicas = () => replicasWantedIn(topology?.() ?? {});
-  const compresses = () => options.compression && disks?.readsCompressed !== false;
+  const compresses = () => options.compression;
   const cluster = { clusterId, node, nodes, zones, replicas, compresses };
   const bytesMax = (): number => {
     // A node can leave only without fragments, and repair moves no replaced value.
@@ -406,11 +406,9 @@ function createHost(
         return unpackPage(await backend.compute('read-journal-changes', argument));
       },
       logOnDisk,
-      copiesTables: () => node.disks?.copiesTables !== false,
-      peersGiveRanges: () => node.disks?.givesRanges !== false,
       acceptsLoss: options.recovery === 'accept-loss',
       shortening: {
-        isAllowed: () => options.compression && node.disks?.readsCompressed !== false,
+        isAllowed: options.compression,
         loggedBytes: () => log.appendedBytes,
         reachBytes: options.snapshotLogBytes / 2,
       },

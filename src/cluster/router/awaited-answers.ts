@@ -77,7 +77,8 @@ export class AwaitedAnswers {
     if (poll === undefined) this.close();
     else {
       const { service } = poll;
-      const ping = this.add({ service, answer: service.promised(), isPoll: false });
+      const answer = service.witness?.([]) ?? Promise.resolve([]);
+      const ping = this.add({ service, answer, isPoll: false });
       ping.catch(harmless('a failure is an answer, too, and a lost connection fails the poll'));
     }
   }

@@ -118,11 +118,7 @@ export class CommandSender {
     const after = session.committed;
     let refusal: unknown;
     const name = `${this.#owner?.() ?? ''}${service.group}-${session.id}-${sequence}`;
-    const number = { session: session.id, sequence, name };
-    const answer =
-      command.kind === 'increment' && command.addsExpiry
-        ? service.expiringIncrement(number, command)
-        : service.command(number, command);
+    const answer = service.command({ session: session.id, sequence, name }, command);
     answer.catch((error: unknown) => {
       if (isThemisError(error) && errorCodes[error.code].outcome !== 'unknown') refusal = error;
     });
@@ -201,7 +197,6 @@ export class CommandSender {
     }
   }
 
-  /** A leader of any release can do this: one that lacks commands has no session open. */
   #close({ id }: OpenSession): Promise<number | null> {
     return this.#leader.call(async (service) => {
       try {

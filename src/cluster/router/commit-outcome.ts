@@ -49,7 +49,7 @@ export function withReceipt(transaction: TransactionCommit): TransactionCommit {
 interface RecentPoint {
   readonly node: number;
   readonly atMs: number;
-  readonly point: Promise<TrackedPoint | null>;
+  readonly point: Promise<TrackedPoint>;
 }
 
 /** Points for commits that have read nothing at their home shard, so that few ask for one. */
@@ -61,8 +61,7 @@ export class RecentPoints {
     this.#clock = clock;
   }
 
-  /** Null from a node of 0.1.0b. */
-  at(leader: ShardService): Promise<TrackedPoint | null> {
+  at(leader: ShardService): Promise<TrackedPoint> {
     const { group, node } = leader;
     const atMs = this.#clock.monotonicMs();
     const known = this.#byShard.get(group);

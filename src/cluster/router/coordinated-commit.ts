@@ -185,10 +185,7 @@ function outlastAll({ parts, deadlines }: TransactionCommit, routeTo: RouteTo): 
 }
 
 /** A part of a transaction at whichever node leads its shard. */
-export function partAt(
-  { shard: number, ...part }: NumberedPart,
-  routeTo: RouteTo,
-): CommittingShard {
+function partAt({ shard: number, ...part }: NumberedPart, routeTo: RouteTo): CommittingShard {
   const commits = routeTo(number).calls;
   return {
     number,

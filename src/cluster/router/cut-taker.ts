@@ -11,7 +11,6 @@ import type { ScanMemory } from '../../store/scans/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import type { KeyShards } from './followed-slots.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
-import { isUnknownCall } from './legacy.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
 import type { ShardLeader } from './shard-leader.js';
 import type { RoutedShards } from './shard-route.js';
@@ -46,7 +45,6 @@ export class CutTaker {
   readonly #deps: CutTakerDeps;
   readonly #range: KeyRange | null;
   readonly #startMs: number;
-  #form: RouterForm;
   #keyShards: KeyShards;
   /** The leaders that the newest attempt needs. */
   #leaders: readonly ShardLeader[] = [];
@@ -63,7 +61,6 @@ export class CutTaker {
     this.#scan = scan;
     this.#deps = deps;
     this.#range = range;
-    this.#form = deps.form;
     this.#keyShards = deps.keyShards();
     this.#startMs = deps.clock.monotonicMs();
   }
@@ -81,7 +78,7 @@ export class CutTaker {
       this.#leaders = shards.map(leaderOf);
       return new UnchangedRange({ ...this.#scan, range, leaders: this.#leaders });
     }
-    if (this.#form === 'client') {
+    if (this.#deps.form === 'client') {
       // Another leader at each attempt: any node can coordinate.
       const leader = leaderOf(shards[(pick + this.#attempts) % shards.length] as number);
       this.#leaders = [leader];
@@ -97,7 +94,7 @@ export class CutTaker {
     const pause = (service: ShardService) =>
       service.pause(this.#limitMs, only === null ? undefined : (range ?? undefined));
     const held =
-      this.#form === 'embedded'
+      this.#deps.form === 'embedded'
         ? holdShards(services, range !== null, this.#attempts > 1 ? this.#attemptMs : undefined)
         : this.#unlessDeposed(services, pauseShards(services, pause, only !== null, clock));
     return new ShardsCut(held, this.#keyShards, this.#deps.memory);
@@ -107,8 +104,7 @@ export class CutTaker {
   recover(error: unknown): Promise<void> {
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#keyShards);
     if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);
-    if (isUnknownCall(error) && this.#form === 'client') this.#form = 'node';
-    else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
+    if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
     else if (isLeaderLost(error)) return this.#awaitLeaders(error);
     else throw error;
     return Promise.resolve();
@@ -124,11 +120,10 @@ export class CutTaker {
   }
 
   async #recoverScan({ scans }: ScanOfCut, error: unknown): Promise<void> {
-    const isConflict = isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT');
-    if (!isConflict && !isUnknownCall(error)) throw error;
+    if (!isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) throw error;
     // Only attempts that lost a leader wait before the next one.
     this.#attempts--;
-    if (isConflict && ++this.#conflicts < unpausedAttempts) return;
+    if (++this.#conflicts < unpausedAttempts) return;
     scans.failed();
     this.#scan = null;
   }

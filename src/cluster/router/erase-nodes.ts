@@ -15,7 +15,6 @@ import {
   type Obstacle,
   stopsErasure,
 } from '../../store/contract/index.js';
-import { isUnknownCall } from './legacy.js';
 
 export interface ErasingNode {
   readonly number: number;
@@ -93,9 +92,6 @@ function obstacleOf(error: unknown): Obstacle {
   if (!isThemisError(error)) throw error;
   const { code } = error;
   if (code === 'THEMIS_PERMISSION_DENIED' || code === 'THEMIS_UNAUTHENTICATED') throw error;
-  if (isUnknownCall(error)) {
-    return { cause: 'release', why: 'It runs release 0.4.0 or earlier; upgrade it.' };
-  }
   const why = `It is down or has failed; start it, or remove it. ${messageOf(error)}`;
   return { cause: 'node', why };
 }

@@ -32,8 +32,6 @@ import type { Route } from './shard-route.js';
 
 export interface NodeCommitDeps {
   readonly routeTo: (shard: number) => Route;
-  /** Whether a node runs a release before 0.2.0. */
-  readonly isEarlier: (node: number) => boolean;
   readonly timers: Timers;
 }
 
@@ -45,14 +43,13 @@ export type NumberedPart = TransactionCommit['parts'][number];
  */
 export function commitAtOneLeader(
   { name, protocol, parts }: TransactionCommit,
-  { routeTo, isEarlier }: NodeCommitDeps,
+  { routeTo }: NodeCommitDeps,
   inTwoPhases: () => Promise<void>,
 ): Promise<void> | null {
   const first = must(parts[0], 'a commit has a part');
   if (protocol !== 'two-phase' || !parts.every(hasOnlyTrackedKeys)) return null;
   if (commandBytesOf(first.operations) > limits.oneRoundBytesMax) return null;
   const nodes = routeTo(first.shard).leader.services.map(({ node }) => node);
-  if (nodes.some(isEarlier)) return null;
   const led: LedPart[] = [];
   for (const part of parts) {
     const route = routeTo(part.shard);

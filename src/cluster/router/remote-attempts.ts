@@ -3,11 +3,10 @@
 import type { Attempts, TrackedPoint } from '../../protocols/transaction/index.js';
 import { harmless, isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import {
-  type NodeCoordinator,
-  orIfUnknown,
-  type ShardService,
-  type TransactionCommit,
+import type {
+  NodeCoordinator,
+  ShardService,
+  TransactionCommit,
 } from '../../store/contract/index.js';
 import {
   askedOutcome,
@@ -17,7 +16,6 @@ import {
   withReceipt,
 } from './commit-outcome.js';
 import { unlessDone } from './coordinated-commit.js';
-import { commitFromClient } from './legacy.js';
 import type { Route, RoutedShards } from './shard-route.js';
 import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 
@@ -75,12 +73,7 @@ async function commit(
   const name = typeof named === 'string' ? named : await named;
   const transaction = { ...unnamed, name };
   const sending = { transaction, home, hasReceipt, sent: isOverShards ? null : sent };
-  let failure: ThemisError | null;
-  try {
-    failure = await home.leader.callToEnd((service) => send(deps, service, sending));
-  } catch (error) {
-    return commitFromClient(error, transaction, routeTo);
-  }
+  const failure = await home.leader.callToEnd((service) => send(deps, service, sending));
   if (failure === null) return;
   // The receipt must not take a commit over a limit.
   const isTooLarge = isThemisError(failure, 'THEMIS_BATCH_TOO_LARGE');
@@ -108,12 +101,8 @@ async function send(
   if (!hasReceipt || tracked !== null)
     return sendAt(deps, service, sending, hasReceipt ? tracked : null);
   const point = await home.leader.unlessDeposed(service, points.at(service));
-  if (point === null) return sendAt(deps, service, sending, null);
   const bound = { ...sending, transaction: { ...transaction, ballot: point.ballot }, sent: null };
-  // A node before 0.2.0 cannot bind a commit without reads to a ballot, and gets it unbound.
-  const failure = await orIfUnknown(sendAt(deps, service, bound, point), () => {
-    return sendAt(deps, service, sending, null);
-  });
+  const failure = await sendAt(deps, service, bound, point);
   if (failure !== null) points.drop(service.group);
   return failure;
 }

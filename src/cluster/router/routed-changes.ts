@@ -14,7 +14,6 @@ import type {
   WatchedLogs,
   WatchStart,
 } from '../../store/watch/index.js';
-import { withoutOrigin } from './legacy.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import type { ShardLeader } from './shard-leader.js';
 import type { RoutedShards } from './shard-route.js';
@@ -69,7 +68,7 @@ export class RoutedChanges implements WatchedLogs {
 
   originOf(shard: number): Promise<number | null> {
     const origin = () => this.#leaderOf(shard).call((service) => service.origin());
-    return this.#following(origin).catch(withoutOrigin);
+    return this.#following(origin);
   }
 
   newestOf(shard: number): Promise<number> {

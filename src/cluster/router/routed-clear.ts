@@ -79,7 +79,7 @@ async function markAll({ keyShards, routeTo }: RoutedShards): Promise<Marks> {
   const routes = keyShards().slots.shards.map(routeTo);
   const marked = routes.map(async ({ leader, writer }) => {
     await writer.whenEnded();
-    // Nodes of earlier releases mark without waiting for decided commits; `confirm` waits.
+    // `confirm` waits for decided commits.
     const mark = (service: ShardService) => service.confirm().then(() => service.mark());
     return [leader.group, await repeated(leader, mark)] as const;
   });

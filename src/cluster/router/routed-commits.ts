@@ -63,7 +63,6 @@ export function routedCommits(
     track: (request) => leader.read(({ commits }) => commits.track(request)),
     takeTurn: (keys) => leader.call(({ commits }) => commits.takeTurn(keys)),
     leaveTurn: (ticket) => leader.call(({ commits }) => commits.leaveTurn(ticket)),
-    read: (keys) => leader.call(({ commits }) => commits.read(keys)),
     checkReads: (reads) => leader.read(({ commits }) => commits.checkReads(reads)),
     prepare: (name, request) => preparing(({ commits }) => commits.prepare(name, request)),
     outlast: (held) => preparing(({ commits }) => commits.outlast(held)),

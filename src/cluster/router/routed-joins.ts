@@ -21,7 +21,6 @@ import {
 import type { JoinedRanges } from '../../store/contract/index.js';
 import { JoinTries } from '../../store/scans/index.js';
 import { askLeaders, type ScanPoints } from './leader-round.js';
-import { isUnknownCall } from './legacy.js';
 import type { RoutedShards } from './shard-route.js';
 
 export interface RoutedJoinsDeps extends RoutedShards {
@@ -69,7 +68,7 @@ export class RoutedJoins {
         const direction = query.reverse ? -1 : 1;
         return all.sort((a, b) => direction * compareKeys(a.key, b.key)).slice(0, query.limit);
       } catch (error) {
-        if (isLeaderLost(error) || isUnknownCall(error)) return null;
+        if (isLeaderLost(error)) return null;
         if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return null;
         if (!isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) throw error;
       }

@@ -7,7 +7,6 @@ import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { Cut, KeyEntry, ShardService } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
-import { isUnknownCall } from './legacy.js';
 import type { ReadDeadlines } from './read-deadlines.js';
 import { readInParts } from './read-in-parts.js';
 import type { RoutedCuts } from './routed-cuts.js';
@@ -44,9 +43,9 @@ const readAtCutCodes: ReadonlySet<string> = new Set([
   'THEMIS_DEADLINE_EXCEEDED',
 ]);
 
-/** The leader runs an earlier release, or cannot answer the key in one call. */
+/** The leader cannot answer the key in one call. */
 function needsOtherRead(error: unknown): boolean {
-  return isUnknownCall(error) || (isThemisError(error) && readAtCutCodes.has(error.code));
+  return isThemisError(error) && readAtCutCodes.has(error.code);
 }
 
 const newest = { kind: 'newest' } as const;
@@ -115,7 +114,7 @@ export class RoutedReads {
     try {
       return await this.#deps.followed.call(() => this.#readAtLeaders(keys, keysOnly));
     } catch (error) {
-      if (!isThemisError(error) || !readAtCutCodes.has(error.code)) throw error;
+      if (!needsOtherRead(error)) throw error;
     }
     return this.#readNewCut(keys, keysOnly);
   }
@@ -137,15 +136,13 @@ export class RoutedReads {
     if (first === undefined) return Promise.resolve([]);
     if (!this.#isInOneShard(keys)) return readTogether(this.#deps.transactions, keys, keysOnly);
     const leader = this.#deps.leaderOf(this.#deps.keyShards().shardOf(first));
-    const confirmed = () => leader.read((service) => service.getMany(keys, newest, keysOnly));
-    if (witnessed === null || keys.length > limits.witnessedKeysMax) return confirmed();
+    if (witnessed === null || keys.length > limits.witnessedKeysMax) {
+      return leader.read((service) => service.getMany(keys, newest, keysOnly));
+    }
     const read = witnessed.read(leader, (service, confirms) => {
       return service.readKeys({ keysOnly, confirms }, keys);
     });
-    return read.then(
-      ({ values }) => values,
-      (error: unknown) => (isUnknownCall(error) ? confirmed() : Promise.reject(error)),
-    );
+    return read.then(({ values }) => values);
   }
 
   async #readCut(cut: Cut, keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {

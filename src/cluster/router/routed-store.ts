@@ -46,7 +46,6 @@ import type {
   StoreSpace,
   ValueStat,
 } from '../../store/contract/index.js';
-import { orIfUnknown } from '../../store/contract/index.js';
 import { SnapshotPins } from '../../store/scans/index.js';
 import { noDevices, ValueWriter } from '../../store/values/index.js';
 import { type ChangeFeed, Watches } from '../../store/watch/index.js';
@@ -104,8 +103,6 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly sagaMeter?: SagaMeter;
   /** Times the commits that a node coordinates. */
   readonly commitCalls?: CallMeter;
-  /** At a node: see NodeCommitDeps. */
-  readonly isEarlier?: (node: number) => boolean;
   /** At a node with an archive. */
   readonly writeLimits?: WriteLimits | undefined;
   readonly inlineBytesMax?: number | undefined;
@@ -146,9 +143,9 @@ export class RoutedStore implements DataStore {
   readonly coordinator: NodeCoordinator = {
     cut: (range) => this.#cuts.take(range),
     commit: async (transaction) => {
-      const { isEarlier = () => false, timers, writeLimits } = this.#deps;
+      const { timers, writeLimits } = this.#deps;
       const commit = () =>
-        coordinate(transaction, { routeTo: this.#shards.routeTo, isEarlier, timers }, writeLimits);
+        coordinate(transaction, { routeTo: this.#shards.routeTo, timers }, writeLimits);
       const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
       return this.#recentCommits.once(transaction.name, timed);
     },
@@ -279,8 +276,7 @@ export class RoutedStore implements DataStore {
     return this.#followed.call(() => {
       const [shard, ...others] = touched.map(({ key }) => this.shardOf(key));
       if (shard === undefined || others.some((one) => one !== shard)) return declined();
-      // A leader below level 6 takes no commands, and one of level 6 no `expiringIncrement`.
-      return orIfUnknown(this.routeTo(shard).commands.send(command, sending), declined);
+      return this.routeTo(shard).commands.send(command, sending);
     });
   }
 

@@ -6,7 +6,6 @@ import type {
   TrackedRead,
   VersionedReads,
 } from '../../protocols/transaction/index.js';
-import { UntrackedReads } from './legacy.js';
 
 /**
  * Invariant: all reads are of one ballot and valid at one version; `add` reports a read that is
@@ -17,34 +16,26 @@ export class ShardReadSet implements Reads {
   readonly keys: string[] = [];
   readonly spans: KeySpan[] = [];
   /** All reads hold from `#since` up to this point. */
-  #point: TrackedPoint | UntrackedReads;
+  #point: TrackedPoint;
   #since = 0;
   /** The leader's time at the first read, and the latest expiry that a read has met. */
   #wallMs = Number.POSITIVE_INFINITY;
   #lapsedMs = 0;
 
-  constructor(number: number, point: TrackedPoint | null) {
+  constructor(number: number, point: TrackedPoint) {
     this.number = number;
-    this.#point = point ?? new UntrackedReads();
+    this.#point = point;
   }
 
   get isEmpty(): boolean {
     return this.keys.length === 0 && this.spans.length === 0;
   }
 
-  get isTracked(): boolean {
-    return !(this.#point instanceof UntrackedReads);
-  }
-
   /** False if the values cannot be of the same point in time as the earlier reads. */
-  add(keys: readonly Uint8Array[], names: readonly string[], read: TrackedRead): boolean {
-    const { point, since, values } = read;
+  add(names: readonly string[], read: TrackedRead): boolean {
+    const { point, since } = read;
     for (const name of names) this.keys.push(name);
-    if (this.#point instanceof UntrackedReads) {
-      if (point === null) this.#point.add(keys, values);
-      return point === null;
-    }
-    if (point?.ballot !== this.#point.ballot) return false;
+    if (point.ballot !== this.#point.ballot) return false;
     if (point.version < this.#point.version) this.#point = point;
     this.#since = Math.max(this.#since, since);
     this.#wallMs = Math.min(this.#wallMs, read.wallMs);
@@ -52,14 +43,8 @@ export class ShardReadSet implements Reads {
     return this.#since <= this.#point.version && this.#lapsedMs <= this.#wallMs;
   }
 
-  /** A range is read at this version of the shard. */
-  held(version: number): void {
-    if (this.#point instanceof UntrackedReads) this.#point.held(version);
-  }
-
   /** For the leader: these keys and ranges must be unchanged since the reads. */
   unchanged({ keys, spans }: Reads = this): VersionedReads {
-    if (this.#point instanceof UntrackedReads) return this.#point.unchanged(this.spans);
     return { keys: [], ranges: [], tracked: { ...this.#point, keys: [...keys], spans } };
   }
 }

@@ -2,7 +2,7 @@
 
 import { likelyShare } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, must, ThemisError } from '../../runtime/base/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
@@ -21,7 +21,6 @@ import {
   type ScanPoints,
   type ShardsOfNode,
 } from './leader-round.js';
-import { openRangesAt } from './legacy.js';
 import type { ShardLeader } from './shard-leader.js';
 
 export interface UnchangedRangeDeps {
@@ -101,7 +100,8 @@ export class UnchangedRange implements Cut {
     // One entry more shows that a range of just the wanted entries has ended, which saves the
     // call that closes it. The stream of a value wants one entry, and counts as one read.
     const count = share > 1 ? share + 1 : share;
-    return openRangesAt(services, { range, count, ...shards });
+    const opened = services[0]?.openRanges?.({ range, count, ...shards });
+    return must(opened, 'a client has only remote nodes');
   }
 }
 

@@ -18,8 +18,7 @@
  * set. So the leaders validate the range of each page before the callback gets the page.
  *
  * Expiry. All reads judge it by one time, which advances only when the attempt joins a shard. The
- * attempt conflicts if that time passes the expiry of a value that it has read. Nodes before 0.2.0
- * use their own clock instead, so the attempt also checks that their answers fit its time.
+ * attempt conflicts if that time passes the expiry of a value that it has read.
  *
  * Commit. The attempt sends each shard's read set and writes to one node, which coordinates.
  */
@@ -82,7 +81,7 @@ interface CachedRead extends ValueRead {
   readonly isOmitted: boolean;
 }
 
-/** Keys in one request for versions. Few, because nodes of 0.1.0 send the values, too. */
+/** Keys in one request for versions. */
 const versionsAtOnce = 128;
 const nothingRead = { keys: [], ranges: [], tracked: null } as const;
 const noKeys: Reads = { keys: [], spans: [] };
@@ -104,8 +103,6 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   /** Versions that open cursors read. */
   readonly #pins = new Set<HeldVersion>();
   #hasPinned = false;
-  /** The earliest expiry that each cursor has read; under null, that of the reads of keys. */
-  readonly #firstExpiryByCursor = new Map<StoreCursor | null, number>();
   /** Values count as expired by this time; 0 until a leader has named one. */
   #wallMs = 0;
   /** The join of the previous attempt's shards before the first read, if `#fetch` needs it. */
@@ -172,14 +169,13 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     return readBy(cursor, async (count) => {
       const entries = await this.#conflictIfNodeLost(cursor.nextv(count));
       for (const [key, , expiresMs = 0] of entries) {
-        if (expiresMs > 0) this.#noteExpiryBy(nameOf(key), expiresMs, cursor);
+        if (expiresMs > 0) this.noteExpiry(nameOf(key), expiresMs);
       }
       const spans = unchecked;
       unchecked = [];
       // A join may have advanced the time since the cursor was opened.
       if (this.#wallMs >= this.firstExpiryMs) throw this.conflicted(writeConflict());
-      const beforeMs = this.#pageDeadline(cursor);
-      if (spans.length > 0) await this.#validate(readSets(), { keys: [], spans }, beforeMs);
+      if (spans.length > 0) await this.#validate(readSets(), { keys: [], spans });
       return entries;
     });
   }
@@ -259,7 +255,6 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       // Releases a pin that has arrived after the end.
       if (this.hasEnded) this.end();
       this.checkOpen();
-      this.#readSets.get(number)?.held(await shard.held);
       return shard;
     });
     const held = await Promise.all(opened);
@@ -316,8 +311,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     await this.#readShards({ ...wanted, keys: new Map([...early, ...wanted.keys]) });
     const readSets = [...this.#readSets.values()];
     if (readSets.length < 2) return;
-    const hasJoined = readSets.length > joinedBefore;
-    if (hasJoined || readSets.some(({ isTracked }) => !isTracked)) await this.#validate(readSets);
+    if (readSets.length > joinedBefore) await this.#validate(readSets);
   }
 
   async #readShards(wanted: ShardsRead): Promise<void> {
@@ -350,22 +344,18 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       if (this.isOpen) this.#wallMs = Math.max(this.#wallMs, read.wallMs);
     }
     const names = keys.map(nameOf);
-    if (!readSet.add(keys, names, read)) throw writeConflict();
+    if (!readSet.add(names, read)) throw writeConflict();
     for (const [at, name] of names.entries()) {
       const value = must(read.values[at], 'each key has an answer');
-      if (value.expiresMs > 0) this.#noteExpiryBy(name, value.expiresMs, null);
+      if (value.expiresMs > 0) this.noteExpiry(name, value.expiresMs);
       this.#cache.set(name, withRead(this.#cache.get(name), value, request));
     }
   }
 
   /** Rejects with a conflict if `reads` have changed at a leader. Default: its whole read set. */
-  async #validate(
-    readSets: readonly ShardReadSet[],
-    reads?: Reads,
-    expiresMs?: number,
-  ): Promise<void> {
+  async #validate(readSets: readonly ShardReadSet[], reads?: Reads): Promise<void> {
     const checks = readSets.map((readSet) => {
-      const unchanged = withDeadline(readSet.unchanged(reads), expiresMs);
+      const unchanged = readSet.unchanged(reads);
       return this.#shards.routeTo(readSet.number).calls.checkReads(unchanged);
     });
     try {
@@ -386,29 +376,6 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
       const message = 'A node was lost that the transaction reads; it has to run again.';
       throw this.conflicted(new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error));
     }
-  }
-
-  /** `cursor` has read the value; null for a read of keys. */
-  #noteExpiryBy(name: string, expiresMs: number, cursor: StoreCursor | null): void {
-    const earlierMs = this.#firstExpiryByCursor.get(cursor) ?? expiresMs;
-    this.#firstExpiryByCursor.set(cursor, Math.min(earlierMs, expiresMs));
-    this.noteExpiry(name, expiresMs);
-  }
-
-  /**
-   * The time before which a page must be validated. A node before 0.2.0 omits from a page the
-   * values that have expired by its clock, which would contradict an earlier read of them.
-   *
-   * Two kinds of value set no deadline, or the scan might never end: the cursor's own entries, and
-   * all values of a transaction during whose every attempt some expire.
-   */
-  #pageDeadline(cursor: StoreCursor): number | undefined {
-    if (this.#deps.heldRanges.size > 0) return undefined;
-    let firstMs: number | undefined;
-    for (const [reader, expiresMs] of this.#firstExpiryByCursor) {
-      if (reader !== cursor) firstMs = Math.min(firstMs ?? expiresMs, expiresMs);
-    }
-    return firstMs;
   }
 
   #isCached(name: string, keysOnly: boolean): boolean {
@@ -439,7 +406,7 @@ function withRead(
   const addsVersion = lacksVersion(cached) && withVersions;
   if (!addsValue && !addsVersion) return cached;
   const version = cached.version || read.version;
-  // The value has expired meanwhile, or was replaced at a leader that tracks no reads.
+  // The value has expired meanwhile, or was replaced.
   if (read.value === undefined || (read.version !== 0 && read.version !== version)) {
     throw writeConflict();
   }

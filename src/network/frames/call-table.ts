@@ -40,8 +40,6 @@ export interface TableCall<Takes extends ArgumentCodecs, Read, Written = never> 
   readonly makesRoom: boolean;
   /** The call reads or closes a pin: see Caller. A function decides by the arguments. */
   readonly usesPin: boolean | ((asked: readonly unknown[]) => boolean);
-  /** The lowest feature level that has the call. */
-  readonly since: number;
 }
 
 /** Begins a call; the reader is valid until the handler returns. */

@@ -24,17 +24,7 @@ import { kinds, readError } from './message.js';
 /** Reads an answer; `null` for a call that succeeded without a result. */
 type Decode<T> = (body: BodyReader | null) => T;
 
-/** The release at the other end of a connection. */
-export interface PeerRelease {
-  /** Of the package. */
-  readonly version: string;
-  /** Its feature level, which says which calls it has. */
-  readonly level: number;
-}
-
 export interface CallerDeps extends ConnectionDeps, Pick<Runtime, 'keepAlive'> {
-  /** Reads the release from the greeting of the other end. */
-  readonly releaseIn?: (greeting: BodyReader | null) => PeerRelease;
   /** Translates the error that ends the connection. */
   readonly endedAs?: (error: ThemisError) => ThemisError;
 }
@@ -77,7 +67,7 @@ export class Caller {
   #next = 0;
   #resources = 0;
   #pins = 0;
-  #peer: PeerRelease | null = null;
+  #isGreeted = false;
   #ended: ThemisError | null = null;
   #isRetired = false;
   /** Called once, when the connection ends or is retired, with the reason. */
@@ -88,8 +78,8 @@ export class Caller {
     this.#ref = new EventLoopRef({ timers, keepAlive, isAsked: () => this.openCalls > 0 });
     this.#timers = timers;
     const listener = {
-      greeted: (greeting: BodyReader | null) => {
-        this.#peer = deps.releaseIn?.(greeting) ?? null;
+      greeted: () => {
+        this.#isGreeted = true;
       },
       received: (kind: number, number: number, body: BodyReader) =>
         this.#received(kind, number, body),
@@ -130,9 +120,9 @@ export class Caller {
     return ++this.#resources;
   }
 
-  /** Null until the hello of the other end has arrived, and without `releaseIn`. */
-  get peer(): PeerRelease | null {
-    return this.#peer;
+  /** Whether the hello of the other end has arrived. */
+  get isGreeted(): boolean {
+    return this.#isGreeted;
   }
 
   /** Whether calls with `usesPin` can be made. */
@@ -145,18 +135,12 @@ export class Caller {
     return this.#ended;
   }
 
-  /**
-   * Makes the call of a table row. Throws synchronously, as `begin` does. A call that the greeting
-   * of the other end rules out is not sent, and rejects as if that end had refused it.
-   */
+  /** Makes the call of a table row. Throws synchronously, as `begin` does. */
   call<Takes extends ArgumentCodecs, Read>(
     method: TableCall<Takes, Read>,
     ...asked: SentArguments<Takes>
   ): Promise<Read> {
-    const { number, takes, gives, isWrite, makesRoom, since } = method;
-    if (this.#peer !== null && this.#peer.level < since && this.#ended === null) {
-      return Promise.reject(unknownCall(this.#peer.version, number));
-    }
+    const { number, takes, gives, isWrite, makesRoom } = method;
     const usesPin = typeof method.usesPin === 'boolean' ? method.usesPin : method.usesPin(asked);
     const isAdmitted = makesRoom || (usesPin && this.#isRetired);
     const body = isAdmitted ? this.#begin(number, usesPin) : this.begin(number);
@@ -288,11 +272,6 @@ export class Caller {
     }
     if (wasOpen) this.onEnd(error);
   }
-}
-
-export function unknownCall(version: string, method: number): ThemisError {
-  const text = `This node runs Themis ${version}, which has no call ${method}`;
-  return new ThemisError('THEMIS_CALL_UNKNOWN', `${text}; upgrade it, or use an older client.`);
 }
 
 function unknownOutcome(cause: ThemisError): ThemisError {

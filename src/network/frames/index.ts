@@ -30,7 +30,7 @@ export {
   type TableCall,
   type TableHandlers,
 } from './call-table.js';
-export { Caller, OpenCalls, type PeerRelease, unknownCall } from './caller.js';
+export { Caller, OpenCalls } from './caller.js';
 export { greetingOf, withGreeting } from './connection.js';
 export { readError, writeError } from './message.js';
 export { RefusedCalls } from './refused-calls.js';

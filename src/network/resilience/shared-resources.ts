@@ -79,13 +79,6 @@ export const sharedResources = {
   cursors: { what: 'iterators', ...above(limits.openResourcesMax), code: 'THEMIS_SNAPSHOT_LIMIT' },
   /** Each shard: unanswered writes, commits, prepares and requests for turns. */
   writes: { what: 'bytes of unanswered writes', ...above(limits.writersWaitingBytesMax), code },
-  /** Each shard: transactions whose attempts run at the node. */
-  transactions: {
-    what: 'running transactions',
-    ...within(limits.transactionsAtOnce),
-    code,
-    waitingMax: limits.transactionsWaitingMax,
-  },
   /** Each shard. */
   watches: { what: 'watches', ...above(limits.watchesMax), code },
   leases: { what: 'leases', ...within(limits.leasesActiveMax), code },

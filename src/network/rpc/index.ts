@@ -18,7 +18,6 @@
 export {
   clusterAt,
   clusterOf,
-  identityOf,
   type KnownCluster,
   statusOf,
 } from './client/cluster-questions.js';

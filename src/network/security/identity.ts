@@ -6,8 +6,7 @@
  *   urn:themis:role:<read|write|admin>    for all keys, or else
  *   urn:themis:sublevel:<path>:<read|write>    for one sublevel: see confinement.ts
  *
- * Releases up to 0.4.0 ignore the last form, and see a client without a role. They would honour a
- * role beside it for all keys, so a certificate with both forms names nobody. The same holds for a
+ * A role would count for all keys, so a certificate with both forms names nobody. Nor does a
  * certificate with any other name of Themis, since that name may be meant to confine it.
  *
  * Common names and addresses never identify a peer; other names do if identity-map.ts maps them.

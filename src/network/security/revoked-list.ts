@@ -117,10 +117,7 @@ export class RevokedList {
   }
 }
 
-/**
- * The SHA-256 hash of the public key, cut to the length of a serial number: 0.1.0b refuses a file
- * with longer entries.
- */
+/** The SHA-256 hash of the public key, cut to the length of a serial number. */
 export function keyEntryOf({ publicKey }: X509Certificate): string {
   const key = publicKey.export({ type: 'spki', format: 'der' });
   return createHash('sha256').update(key).digest('hex').slice(0, serialDigitsMax);

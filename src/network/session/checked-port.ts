@@ -15,12 +15,11 @@ import {
   type Timers,
 } from '../../runtime/io/index.js';
 import { foreignCause } from '../../store/contract/index.js';
-import { identityIn, type NodeIdentity } from './node-identity.js';
 
 export interface NodeRoute {
   readonly open: () => FramePort;
-  /** Throws or rejects for the wrong node. Null stands for a node of feature level 0. */
-  readonly check: (found: NodeIdentity | null) => void | Promise<void>;
+  /** Gets the first frame. Throws for the wrong node, or the wrong release. */
+  readonly check: (hello: Buffer) => void;
   /** Connections to try while this end's certificate is refused, as behind a load balancer. */
   readonly tries?: number;
 }
@@ -108,7 +107,7 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
       if (isRepeated) this.#try(at, route, route.open(), tries - 1);
       else this.#failed(at, error);
     };
-    const check = async (hello: Buffer): Promise<void> => route.check(identityIn(hello));
+    const check = async (hello: Buffer): Promise<void> => route.check(hello);
     this.#tried.add(port);
     port.listener = {
       received: (bytes) => {

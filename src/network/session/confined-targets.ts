@@ -37,7 +37,7 @@ export function checkTargets(
     }
     if (target.kind !== 'transaction') throw confinement.refusal(targetText(target));
     const advice =
-      'Transactions and batches over several shards need a client after 0.4.0 whose own ' +
+      'Transactions and batches over several shards need a client whose own ' +
       'certificate or "identities" names its sublevels';
     throw confinement.refusal('a transaction of this name', advice);
   }

@@ -5,7 +5,6 @@
  *   remote-*    the calling end: a node, its shards and fragments, a whole store
  *   served-*    the answering end of a node; serve-store is that of a process with a store
  *   *-link      reach a whole store: by one connection, or at each owner of a shared folder
- *   legacy/     the caller's fallbacks for earlier releases
  *
  * Invariants: calls begin in their order; a write without an answer has an unknown outcome.
  */
@@ -25,15 +24,14 @@ export { declareCommand, outlastCallers } from './command-callers.js';
 export { confinedError } from './confined-answers.js';
 export { ConfinedOwners } from './confined-owners.js';
 export { checkTargets } from './confined-targets.js';
-export { lacksComparisons } from './legacy/reports.js';
-export { checkCluster, featureLevel, type NodeIdentity } from './node-identity.js';
+export { checkCluster, type NodeIdentity } from './node-identity.js';
 export { NodeTable, type NodeTableDeps, type SessionLane } from './node-table.js';
 export { askNodes, givenUpSender } from './observe-calls.js';
 export type { FoundOwner } from './owner-calls.js';
 export { RemoteFragments } from './remote-fragments.js';
 export { RemoteNode } from './remote-node.js';
 export { RemoteShard } from './remote-shard.js';
-export { ask, greetOwner, RemoteStore } from './remote-store.js';
+export { ask, greetOwner, RemoteStore, requireUpgradedOwner } from './remote-store.js';
 export { serveStore } from './serve-store.js';
 export { ServedNode } from './served-node.js';
 export { noGuard, type SessionGuard } from './session-guard.js';

@@ -5,26 +5,13 @@
  *   | cluster id as text | node varint | feature level varint | package version as text |
  *
  * The id is empty and the node 0 before the node has joined a cluster. Readers ignore later bytes.
- *
- *   level  release  greeting
- *   0      0.1.0b   none
- *   1      0.1.0c   ends after the node
- *   2      0.2.0    all fields
- *   3, 4   0.3.0    all fields
- *   5      0.4.0    all fields
- *   6      0.5.0    all fields
- *   7      0.6.0    all fields
+ * The process that has a store open sends its feature level in the answer to `greet` instead.
  */
+import { checkLevel, featureLevel } from '../../protocols/metadata/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
-import { type BodyReader, bodyOf } from '../../runtime/codec/index.js';
+import { bodyOf } from '../../runtime/codec/index.js';
 import { packageVersion } from '../../runtime/io/index.js';
-import { greetingOf, type PeerRelease } from '../frames/index.js';
-
-/** Rises with each release that adds a call, or a format that all nodes must read. */
-export const featureLevel = 7;
-
-/** The version of the releases whose greeting has none. */
-const firstVersion = '0.1.0';
+import { greetingOf } from '../frames/index.js';
 
 export interface NodeIdentity {
   /** In hexadecimal digits. */
@@ -42,21 +29,12 @@ export function nodeGreeting(identity: NodeIdentity | null): Uint8Array {
   });
 }
 
-/** The identity in the first frame of a session. Null for feature level 0. */
-export function identityIn(frame: Buffer): NodeIdentity | null {
-  const greeting = greetingOf(frame);
-  return greeting && readIdentity(greeting);
-}
-
-export function releaseIn(greeting: BodyReader | null): PeerRelease {
-  if (greeting === null) return { level: 0, version: firstVersion };
-  readIdentity(greeting);
-  if (greeting.left === 0) return { level: 1, version: firstVersion };
-  return { level: greeting.varint(), version: greeting.text() };
-}
-
-function readIdentity(greeting: BodyReader): NodeIdentity {
-  return { clusterId: greeting.text(), node: greeting.varint() };
+/** The identity in the first frame of a session. Throws like `checkLevel`. */
+export function greetedNode(address: string, hello: Buffer, levelOfCluster: number): NodeIdentity {
+  const greeting = greetingOf(hello);
+  const identity = { clusterId: greeting?.text() ?? '', node: greeting?.varint() ?? 0 };
+  checkLevel(address, greeting?.left ? greeting.varint() : 0, levelOfCluster);
+  return identity;
 }
 
 /** Throws THEMIS_CLUSTER_FOREIGN, or THEMIS_UNAVAILABLE for a node that has no cluster yet. */

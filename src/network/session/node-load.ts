@@ -79,7 +79,6 @@ export class NodeLoad {
 /** These calls end work that was admitted, or wait in another row, so none is refused. */
 const uncounted = new Set(
   [
-    methods.transaction,
     methods.attachSession,
     methods.openCommands,
     methods.leaveTurn,

@@ -7,7 +7,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { FramePort, Runtime } from '../../runtime/io/index.js';
 import { CheckedPort } from './checked-port.js';
 import { type NamedRoute, NodeDialer } from './node-dialer.js';
-import { checkIdentity, type NodeIdentity } from './node-identity.js';
+import { checkIdentity, greetedNode } from './node-identity.js';
 import { RelayedPort } from './relayed-port.js';
 import { RemoteNode } from './remote-node.js';
 import { RemoteShard } from './remote-shard.js';
@@ -36,10 +36,10 @@ export interface NodeMesh {
 
 export interface NodeTableDeps extends Omit<Runtime, 'random'> {
   readonly clusterId: () => string;
+  /** The cluster's feature level. A node below it is refused. */
+  readonly level: () => number;
   /** Connects to an address. The port ends with an error if no node listens there. */
   readonly openSession: (address: string) => FramePort;
-  /** Asks for the identity of a node whose greeting has none. Absent: such a node is trusted. */
-  readonly identify?: ((address: string) => Promise<NodeIdentity>) | undefined;
   /** Extra time for the first answer on a new connection, when the link is slow. */
   readonly slackMs?: (() => number) | undefined;
   /** Client only: the configured addresses that the cluster does not list. See `Forward`. */
@@ -195,10 +195,9 @@ export class NodeTable {
 
   /** With `node` null, any node of the cluster passes the check. */
   #routeBy(kind: 'own' | 'forwarded', address: string, node: number | null): NamedRoute {
-    const { openSession, clusterId, identify } = this.#deps;
-    const check = async (sent: NodeIdentity | null): Promise<void> => {
-      const found = sent ?? (await identify?.(address));
-      if (found === undefined) return;
+    const { openSession, clusterId, level } = this.#deps;
+    const check = (hello: Buffer): void => {
+      const found = greetedNode(address, hello, level());
       const forward = this.#forwards.get(address);
       if (forward !== undefined && found.clusterId === clusterId()) forward.node = found.node;
       checkIdentity(address, found, { clusterId: clusterId(), node: node ?? found.node });
@@ -211,10 +210,12 @@ export class NodeTable {
       kind: 'relayed',
       through,
       open: () => new RelayedPort(relay.remote.caller(), node),
-      // The relay belongs to this cluster, so its peer is trusted if it sends no identity.
-      check: (found) => {
-        const wanted = { clusterId: this.#deps.clusterId(), node };
-        checkIdentity(`The relay of ${through}`, found ?? wanted, wanted);
+      check: (hello) => {
+        const found = greetedNode(`Node ${node}`, hello, this.#deps.level());
+        checkIdentity(`The relay of ${through}`, found, {
+          clusterId: this.#deps.clusterId(),
+          node,
+        });
       },
     };
   }

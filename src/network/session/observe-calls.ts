@@ -4,7 +4,6 @@ import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { callKinds, type Measurements, type SloQuestion } from '../../runtime/slo/index.js';
 import { inTime, type Patience } from './ask-nodes.js';
 import { methods } from './calls/table.js';
-import { adviseUpgrade, ignoreUncounted } from './legacy/reports.js';
 import type { RemoteNode } from './remote-node.js';
 
 /** Most nodes whose reasons one error names. */
@@ -21,11 +20,8 @@ export async function askNodes(
     const before = known.filter((one) => one.node === node.number);
     if (before.length > 0) return { answers: [], silent: before };
     try {
-      const caller = node.caller();
-      // The denial of a call that needs a role says nothing about the node's release.
-      const answer = question.withCalls
-        ? caller.call(methods.observeCalls, question)
-        : caller.call(methods.observe, question).catch(adviseUpgrade);
+      const method = question.withCalls ? methods.observeCalls : methods.observe;
+      const answer = node.caller().call(method, question);
       return await inTime(answer, patience);
     } catch (error) {
       if (!isThemisError(error)) throw error;
@@ -53,7 +49,7 @@ export function givenUpSender(nodes: () => readonly RemoteNode[]) {
     const among = connected.length > 0 ? connected : nodes();
     const node = must(among[failures++ % among.length], 'a cluster has a node');
     // A node that is starting answers other calls, but takes no counts yet.
-    await node.countGivenUp(callKinds.map(() => 0)).catch(ignoreUncounted);
+    await node.countGivenUp(callKinds.map(() => 0));
     failures--;
     return node.countGivenUp;
   };

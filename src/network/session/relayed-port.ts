@@ -12,14 +12,12 @@ import { type FramePort, noListener } from '../../runtime/io/index.js';
 import type { Caller } from '../frames/index.js';
 import { closeResource } from './calls/binding.js';
 import { methods } from './calls/table.js';
-import { relayFilter } from './legacy/relay.js';
 
 /** Invariants: frames keep their order in both directions. `listener.ended` is called once. */
 export class RelayedPort implements FramePort {
   readonly #caller: Caller;
   readonly #node: number;
   readonly #number: number;
-  readonly #filter: (frame: Uint8Array) => Uint8Array;
   /** Bytes sent that the relay has not acknowledged. */
   #bytes = 0;
   #isFull = false;
@@ -33,17 +31,12 @@ export class RelayedPort implements FramePort {
     this.#caller = caller;
     this.#node = node;
     this.#number = caller.newResource();
-    this.#filter = relayFilter(caller, (failures) => {
-      if (!this.#isEnded) this.listener.received(failures);
-    });
     const opened = caller.call(methods.openRelay, this.#number, node);
     this.#receive(opened).catch((error: unknown) => this.#end(error));
   }
 
-  send(whole: Uint8Array): boolean {
+  send(frame: Uint8Array): boolean {
     if (this.#isEnded) return false;
-    const frame = this.#filter(whole);
-    if (frame.length === 0) return !this.#isFull;
     this.#bytes += frame.length;
     try {
       this.#caller.call(methods.sendRelayed, this.#number, frame).then(
@@ -106,13 +99,9 @@ export class RelayedPort implements FramePort {
     this.listener.ended(error === null ? null : this.#failureOf(error));
   }
 
-  /**
-   * THEMIS_UNAVAILABLE, because another route may work. Two refusals keep their codes: that of this
-   * end's certificate, and the denial with which a relay of feature level 0 ends the connection.
-   */
+  /** THEMIS_UNAVAILABLE, because another route may work. A refused certificate keeps its code. */
   #failureOf(error: unknown): ThemisError {
-    const refusal = this.#isOpen ? 'THEMIS_PERMISSION_DENIED' : 'THEMIS_UNAUTHENTICATED';
-    if (isThemisError(error, refusal)) return error;
+    if (!this.#isOpen && isThemisError(error, 'THEMIS_UNAUTHENTICATED')) return error;
     const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;
     return new ThemisError('THEMIS_UNAVAILABLE', message, error);
   }

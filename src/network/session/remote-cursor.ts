@@ -11,7 +11,6 @@ import {
 import type { Caller } from '../frames/index.js';
 import { keepResource } from './calls/binding.js';
 import { methods } from './calls/table.js';
-import { isUnknownCall } from './legacy/watches.js';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
@@ -36,8 +35,7 @@ export class RemoteCursor implements StoreCursor {
   #ahead: Promise<StoreEntry[]> | null = null;
   /** The count of the page that was last read ahead. */
   #aheadCount = 0;
-  /** Where entries are counted. Up to 0.3.0, the other end can only send them. */
-  #counts: 'there' | 'here' | 'ended' = 'there';
+  #isCounted = false;
 
   /** `opened` is the call that opens the cursor under this number. */
   constructor(caller: Caller, number: number, opened: Promise<void>, readsAhead = true) {
@@ -49,7 +47,7 @@ export class RemoteCursor implements StoreCursor {
     opened.catch(harmless('`nextv` awaits it'));
   }
 
-  /** Sets the first entries, which came with the answer to `openRange`. */
+  /** Sets the first entries, which came with the answer to `scanShards`. */
   from(entries: StoreEntry[]): this {
     this.#entries = entries;
     return this;
@@ -77,18 +75,12 @@ export class RemoteCursor implements StoreCursor {
   }
 
   async skip(): Promise<number> {
-    if (this.#counts === 'ended') return 0;
-    if (this.#counts === 'here' || this.#ahead !== null) return skipByReading(this);
+    if (this.#isCounted) return 0;
+    if (this.#ahead !== null) return skipByReading(this);
     const counted = this.#caller.call(methods.skipEntries, this.#number, skippedEntriesMin);
-    try {
-      const [, count] = await Promise.all([this.opened, counted]);
-      if (count < skippedEntriesMin) this.#counts = 'ended';
-      return count + this.#entries.splice(0).length;
-    } catch (error) {
-      if (!isUnknownCall(error)) throw error;
-      this.#counts = 'here';
-      return skipByReading(this);
-    }
+    const [, count] = await Promise.all([this.opened, counted]);
+    this.#isCounted = count < skippedEntriesMin;
+    return count + this.#entries.splice(0).length;
   }
 
   seek(target: Uint8Array): void {

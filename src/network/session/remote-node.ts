@@ -10,7 +10,6 @@ import type { NodeLink } from '../../store/contract/index.js';
 import { Caller } from '../frames/index.js';
 import { type Answered, callOf } from './calls/binding.js';
 import { methods } from './calls/table.js';
-import { releaseIn } from './node-identity.js';
 
 export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly number: number;
@@ -40,7 +39,6 @@ export class RemoteNode {
   readonly #answered: Answered = async (work) => work(this.caller());
 
   readonly report = callOf(this.#answered, methods.report);
-  /** Rejects with THEMIS_CALL_UNKNOWN for a node of feature level 0. */
   readonly events = callOf(this.#answered, methods.events);
   /** The node's time in milliseconds since 1970. */
   readonly wallClock = callOf(this.#answered, methods.wallClock);
@@ -68,7 +66,7 @@ export class RemoteNode {
   }
 
   get link(): NodeLink {
-    if (this.#caller === null || this.#caller.peer === null) return 'closed';
+    if (this.#caller?.isGreeted !== true) return 'closed';
     return this.#deps.isRelayed?.() === true ? 'relayed' : 'direct';
   }
 
@@ -78,7 +76,7 @@ export class RemoteNode {
     if (this.#isDetour && this.#isIdle) this.#closeCurrent();
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
     const { connect, timers, keepAlive } = this.#deps;
-    const caller = new Caller(connect(), { timers, keepAlive, releaseIn });
+    const caller = new Caller(connect(), { timers, keepAlive });
     this.#caller = caller;
     caller.onEnd = (error) => {
       if (this.#caller !== caller) return;

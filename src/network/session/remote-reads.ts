@@ -14,7 +14,6 @@ import type { Caller } from '../frames/index.js';
 import { atShard, closeResource, keepResource } from './calls/binding.js';
 import { point } from './calls/codecs.js';
 import { methods } from './calls/table.js';
-import { type FeedSource, orPolling } from './legacy/watches.js';
 import { RemoteCursor } from './remote-cursor.js';
 
 /** A version that the other end holds for one connection, until `release`. */
@@ -76,14 +75,12 @@ export class RemoteReads {
   async changes(range: KeyRange): Promise<ChangeFeed> {
     const caller = this.caller;
     const group = this.#group;
-    const source = { caller, group, range };
-    const feed: ChangeFeed = {
+    return {
       version: await caller.call(methods.version, group, range),
       read: async (position, wanted) => caller.call(methods.changes, group, wanted, position),
       areGone: async (keys) => caller.call(methods.areGone, group, range, keys),
-      follow: () => orPolling(remoteFollower(source), source, feed),
+      follow: () => remoteFollower(caller, group, range),
     };
-    return feed;
   }
 }
 
@@ -139,7 +136,7 @@ export function sessionTransaction(
 }
 
 /** The other end keeps the spans, and sends only the commands that write in one of them. */
-function remoteFollower({ caller, group, range }: FeedSource): ChangeFollower {
+function remoteFollower(caller: Caller, group: number, range: KeyRange): ChangeFollower {
   const number = caller.newResource();
   let isClosed = false;
   return {

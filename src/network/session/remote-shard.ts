@@ -2,16 +2,14 @@
 
 import type { ShardCommits, TransactionShard } from '../../protocols/transaction/index.js';
 import { assert, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { readThrough, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import { readThrough, type StoreCursor } from '../../storage/state/index.js';
 import type {
   JoinedRanges,
   JoinRangesRequest,
   NodeCoordinator,
   NodeLink,
-  OpenedRange,
   OpenedRanges,
   PausedShard,
-  RangeRequest,
   RangesRequest,
   ReadPoint,
   ScanPoint,
@@ -22,10 +20,8 @@ import type {
   ValueService,
   ValueStat,
 } from '../../store/contract/index.js';
-import { orIfUnknown } from '../../store/contract/index.js';
 import { ListCursor } from '../../store/scans/index.js';
 import type { ChangeFeed } from '../../store/watch/index.js';
-import type { Caller } from '../frames/index.js';
 import {
   type Answered,
   type AtShard,
@@ -37,8 +33,6 @@ import {
 } from './calls/binding.js';
 import * as codecs from './calls/codecs.js';
 import { methods } from './calls/table.js';
-import { remoteCommits } from './legacy/commits.js';
-import { asConfirmed, confirmedByLeaders } from './legacy/ranges.js';
 import { remoteCoordinator } from './remote-coordinator.js';
 import { RemoteCursor } from './remote-cursor.js';
 import type { RemoteNode } from './remote-node.js';
@@ -94,7 +88,7 @@ export class RemoteShard extends ShardProxy implements ShardService {
     this.#answered = answered;
     this.group = group;
     this.values = remoteValues(answered);
-    this.commits = remoteCommits(at);
+    this.commits = proxyOf('commits', at);
     this.moves = proxyOf('moves', at);
     this.coordinator = remoteCoordinator(() => node.caller(), answered);
     this.clear = at(methods.clearUpTo);
@@ -148,29 +142,27 @@ export class RemoteShard extends ShardProxy implements ShardService {
     return this.#answeredCursor(this.#readsAt(at).iterate(range, at));
   }
 
-  openRange(request: RangeRequest): Promise<OpenedRange> {
-    return this.#withCursor(request.range, async (caller, number) => {
-      const answer = await caller.call(methods.openRange, this.group, number, request);
-      return { ...answer, isConfirmed: request.confirms };
-    });
-  }
-
   openRanges(request: RangesRequest): Promise<OpenedRanges> {
-    return this.#withCursor(request.range, (caller, number) => {
-      return orIfUnknown(caller.call(methods.scanShards, this.group, number, request), () => {
-        const earlier = confirmedByLeaders(request);
-        return caller.call(methods.openRanges, this.group, number, earlier).then(asConfirmed);
-      });
+    return this.#answered(async (caller) => {
+      const number = caller.newResource();
+      // Keeps the connection from the answer until the cursor has its own pin.
+      const unpin = caller.pin();
+      try {
+        const answer = await caller.call(methods.scanShards, this.group, number, request);
+        const { state, page, ...head } = answer;
+        if (state === 'refused') return { ...head, cursor: null };
+        if (state === 'whole') return { ...head, cursor: new ListCursor(page, request.range) };
+        const cursor = new RemoteCursor(caller, number, Promise.resolve()).from(page);
+        const mustMove = async () => caller.call(methods.mustMove, number);
+        return { ...head, cursor: this.#answeredCursor(cursor), mustMove };
+      } finally {
+        unpin();
+      }
     });
   }
 
   joinRanges(request: JoinRangesRequest): Promise<JoinedRanges> {
-    return this.#answered((caller) => {
-      return orIfUnknown(caller.call(methods.joinShards, this.group, request), () => {
-        const earlier = { ...request, ranges: confirmedByLeaders(request.ranges) };
-        return caller.call(methods.joinRanges, this.group, earlier).then(asConfirmed);
-      });
-    });
+    return this.#answered((caller) => caller.call(methods.joinShards, this.group, request));
   }
 
   hold(): Promise<number> {
@@ -220,28 +212,6 @@ export class RemoteShard extends ShardProxy implements ShardService {
   transactionShard(): TransactionShard {
     const message = 'The shard is behind a connection; its transactions are run there.';
     throw new ThemisError('THEMIS_ASSERTION', message);
-  }
-
-  /** Makes a call that opens a cursor under a new number, and answers with its first page. */
-  #withCursor<Answer extends codecs.FirstPage<StoreEntry[]>>(
-    range: KeyRange,
-    call: (caller: Caller, number: number) => Promise<Answer>,
-  ): Promise<Omit<Answer, 'state' | 'page'> & Pick<OpenedRanges, 'cursor' | 'mustMove'>> {
-    return this.#answered(async (caller) => {
-      const number = caller.newResource();
-      // Keeps the connection from the answer until the cursor has its own pin.
-      const unpin = caller.pin();
-      try {
-        const { state, page, ...head } = await call(caller, number);
-        if (state === 'refused') return { ...head, cursor: null };
-        if (state === 'whole') return { ...head, cursor: new ListCursor(page, range) };
-        const cursor = new RemoteCursor(caller, number, Promise.resolve()).from(page);
-        const mustMove = async () => caller.call(methods.mustMove, number);
-        return { ...head, cursor: this.#answeredCursor(cursor), mustMove };
-      } finally {
-        unpin();
-      }
-    });
   }
 
   #reads(): RemoteReads {

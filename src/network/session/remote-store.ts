@@ -1,6 +1,7 @@
 /** A whole store behind a connection: `Themis` uses it like a local store. */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
+import { featureLevel } from '../../protocols/metadata/index.js';
 import { ReportedSagas, silentSagaMeter } from '../../protocols/saga/index.js';
 import {
   isInOrderedSublevel,
@@ -37,7 +38,6 @@ import type {
   StoreStatus,
   ValueStat,
 } from '../../store/contract/index.js';
-import { requireErased } from '../../store/contract/index.js';
 import { JoinTries, SnapshotPins, WaitingCursor } from '../../store/scans/index.js';
 import { noDevices } from '../../store/values/index.js';
 import {
@@ -59,8 +59,6 @@ import {
 import type { Caller } from '../frames/index.js';
 import { closeResource } from './calls/binding.js';
 import { methods } from './calls/table.js';
-import { completeHealth } from './legacy/reports.js';
-import { isUnknownCall } from './legacy/watches.js';
 import { remoteArbiter } from './remote-coordinator.js';
 import { holdersOfBlobs } from './remote-cursor.js';
 import { type ConnectionHold, noSyncReads, type RemoteReads } from './remote-reads.js';
@@ -269,10 +267,7 @@ export class RemoteStore implements PublicStore {
   query(query: StateQuery, visitor: EntryVisitor): false | Promise<boolean> {
     if (!isJoinQuery(query)) return false;
     const join = ({ caller }: RemoteReads) => caller.call(methods.join, query);
-    const unlessUnknown = (error: unknown) => (isUnknownCall(error) ? null : Promise.reject(error));
-    return this.#joins.run(query.join, visitor, () =>
-      this.#link.read(query, join).catch(unlessUnknown),
-    );
+    return this.#joins.run(query.join, visitor, () => this.#link.read(query, join));
   }
 
   acquireSnapshot(): number {
@@ -304,12 +299,7 @@ export class RemoteStore implements PublicStore {
   }
 
   async erase(): Promise<void> {
-    await this.#ask('erase', {}).catch((error: unknown) => {
-      // An owner refuses an unknown question with this code. No argument can be at fault here.
-      if (!isThemisError(error, 'THEMIS_MESSAGE_INVALID')) throw error;
-      const why = 'The process that has the store open runs release 0.4.0 or earlier; upgrade it.';
-      requireErased([{ cause: 'release', why }]);
-    });
+    await this.#ask('erase', {});
   }
 
   compareReplicas(shard: number | null): Promise<ShardComparison[]> {
@@ -320,8 +310,8 @@ export class RemoteStore implements PublicStore {
     return this.#ask('status', {});
   }
 
-  async health(): Promise<Health> {
-    return completeHealth(await this.#ask('health', {}));
+  health(): Promise<Health> {
+    return this.#ask('health', {});
   }
 
   events(query: EventQuery): Promise<ThemisEvent[]> {
@@ -436,6 +426,15 @@ export async function ask<Name extends QuestionName>(
   argument: QuestionArgument<Name>,
 ): Promise<QuestionAnswer<Name>> {
   return caller.call(methods.ask, { name, argument }) as Promise<QuestionAnswer<Name>>;
+}
+
+/** A caller uses every call of its release. Throws THEMIS_UPGRADE_NEEDED for an earlier owner. */
+export function requireUpgradedOwner(greeting: Greeting): void {
+  if ((greeting.featureLevel ?? 0) >= featureLevel) return;
+  const message =
+    `Process ${greeting.process} has the store open with an earlier Themis. ` +
+    'Stop all processes on the folder and upgrade them together, or use that release.';
+  throw new ThemisError('THEMIS_UPGRADE_NEEDED', message);
 }
 
 /** Closes the connection and throws THEMIS_DEADLINE_EXCEEDED if the owner does not answer. */

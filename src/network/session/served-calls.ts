@@ -1,9 +1,8 @@
 /**
  * The state of one served connection, and the calls that a node and the process of a store both
- * answer: reads, watches, transactions, leases and chunks.
+ * answer: reads, watches, leases and chunks.
  */
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
-import type { Transactions } from '../../protocols/transaction/index.js';
 import { assert, harmless, type KeyRange, malformed } from '../../runtime/base/index.js';
 import { filtered, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type { ReadPoint, ShardService } from '../../store/contract/index.js';
@@ -21,7 +20,6 @@ import { handlersOf } from './calls/binding.js';
 import { keysOnly, keyViews, point, values } from './calls/codecs.js';
 import { methods } from './calls/table.js';
 import { type AdmitPage, ServedCursor } from './served-cursor.js';
-import { ServedTransaction } from './served-transaction.js';
 import { chunkHandlers } from './served-values.js';
 import { watchHandlers } from './served-watch.js';
 import { answerInSlices, hasManyKeys } from './sliced-reads.js';
@@ -32,7 +30,6 @@ type SharedReads = 'getMany' | 'iterate' | 'hold' | 'release' | 'stat' | 'space'
 /** A shard of a cluster, or a whole store. */
 export interface ServedShard extends Pick<ShardService, SharedReads> {
   get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined>;
-  readonly transactions: Transactions;
 }
 
 export interface ServedCallsDeps {
@@ -85,7 +82,6 @@ export class ServedCalls {
     const { shardOf, arbiterOf } = this.#deps;
     return {
       ...this.#readHandlers(),
-      ...this.#transactionHandlers(),
       ...watchHandlers(shardOf, this.resources, () => this.share),
       ...chunkHandlers(this.resources),
       ...handlersOf({
@@ -242,43 +238,6 @@ export class ServedCalls {
         checkCompact?.();
         await space.compact(start, end);
         return undefined;
-      },
-    });
-  }
-
-  #transactionHandlers(): Handlers {
-    const { resources } = this;
-    const transactionAt = (number: number) => resources.get(number, ServedTransaction);
-    return handlersOf({
-      transaction: (shard, number, budget, protocol) => {
-        const { transactions } = this.#deps.shardOf(shard);
-        const run: Transactions['run'] = (...asked) => {
-          const { share } = this;
-          if (share.client === null) return transactions.run(...asked);
-          return share.run('transactions', shard, () => transactions.run(...asked));
-        };
-        const served = resources.add(number, new ServedTransaction({ run }, budget, protocol));
-        return served.outcome.finally(() => resources.close(number));
-      },
-      readInTransaction: async (number, attempt, keys, keysOnly) => {
-        const running = await transactionAt(number).attempt(attempt);
-        const values = await running.getMany(keys, keysOnly);
-        return { values, expiries: keys.map((key) => running.expiryOf(key) ?? 0) };
-      },
-      versionInTransaction: async (number, attempt, key) => {
-        return (await transactionAt(number).attempt(attempt)).versionOf(key);
-      },
-      cursorInTransaction: async (number, attempt, cursor, range) => {
-        const running = await transactionAt(number).attempt(attempt);
-        this.addCursor(cursor, running.iterate(range), range, this.holder('transaction'));
-      },
-      endAttempt: (number, attempt, operations) => transactionAt(number).end(attempt, operations),
-      endAttemptForVersion: async (number, attempt, operations) => {
-        let version = 0;
-        const isAgain = await transactionAt(number).end(attempt, operations, (proposed) => {
-          version = proposed;
-        });
-        return isAgain ? null : version;
       },
     });
   }

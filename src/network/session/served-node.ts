@@ -1,6 +1,6 @@
 /** Answers the calls of routers to the shards of this node. */
 
-import { groupOf } from '../../protocols/metadata/index.js';
+import { groupOf, previousRelease } from '../../protocols/metadata/index.js';
 import { addSagaCounts, type SagaMeter } from '../../protocols/saga/index.js';
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader } from '../../runtime/codec/index.js';
@@ -36,7 +36,7 @@ import type {
 } from '../../store/contract/index.js';
 import { checkedErasureRequest } from '../../store/contract/index.js';
 import type { SnapshotPins } from '../../store/scans/index.js';
-import { Answerer, type Handlers, unknownCall } from '../frames/index.js';
+import { Answerer, type Handlers } from '../frames/index.js';
 import type { CallPolicy, ClientShares } from '../resilience/index.js';
 import type { CertificateIdentity } from '../security/index.js';
 import { handlersOf } from './calls/binding.js';
@@ -54,7 +54,7 @@ import { joinHandlers, type ServedReplica, servedReplica, shardHandlers } from '
 import { clusterValueHandlers, fragmentHandlers } from './served-values.js';
 import { CallCheck, noGuard, type SessionGuard } from './session-guard.js';
 
-export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
+export interface ServedNodeDeps extends Pick<Runtime, 'timers'> {
   /** The clock by which values expire. Default: that of this machine. */
   readonly clock?: Clock;
   /** Null before the node has joined a cluster. */
@@ -160,7 +160,7 @@ export class ServedNode {
       },
       serve: (method, body) => {
         const handler = handlers[method];
-        if (handler === undefined) throw unknownCall(packageVersion(), method);
+        if (handler === undefined) throw unknownCall(method);
         admit?.();
         check.check(method, body);
         const meter = this.#deps.meter?.();
@@ -202,7 +202,6 @@ export class ServedNode {
   close(): void {
     const message = 'The node is stopping; repeat the call, at a new snapshot if it had one.';
     const error = new ThemisError('THEMIS_UNAVAILABLE', message);
-    for (const { transactions } of this.#shards.values()) transactions.close();
     for (const answerer of [...this.#open]) answerer.close(error);
     this.leases.close();
   }
@@ -293,10 +292,18 @@ export class ServedNode {
     }
     const known = this.#shards.get(group);
     if (known?.service === service) return known;
-    const replica = servedReplica(service, this.#deps);
+    const replica = servedReplica(service);
     this.#shards.set(group, replica);
     return replica;
   }
+}
+
+/** Clients send no greeting, so a client that is too old is recognized by its calls. */
+function unknownCall(method: number): ThemisError {
+  const message =
+    `This node runs Themis ${packageVersion()}, which has no call ${method}. It serves clients ` +
+    `from ${previousRelease.version} up to its own release; upgrade the client or the nodes.`;
+  return new ThemisError('THEMIS_CALL_UNKNOWN', message);
 }
 
 /** Only the size of a commit is known before it is decoded. `body` begins with the method. */

@@ -15,7 +15,6 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
 import {
-  greetingOf,
   type Handlers,
   RefusedCalls,
   type Resource,
@@ -24,11 +23,7 @@ import {
 } from '../frames/index.js';
 import type { ClientShare, ShareHolding } from '../resilience/index.js';
 import { handlersOf } from './calls/binding.js';
-import { releaseIn } from './node-identity.js';
 import { CallCheck, type SessionGuard } from './session-guard.js';
-
-/** The first feature level that confines clients. */
-const confiningLevel = 6;
 
 export function relayHandlers(
   openPeer: (node: number) => FramePort,
@@ -144,17 +139,6 @@ class Relay implements Resource {
   }
 
   #received(frame: Uint8Array): void {
-    if (this.#confined && !this.#hasGreeted) {
-      if (this.#ended !== null) return;
-      if (releaseIn(greetingOf(bufferOf(frame))).level < confiningLevel) {
-        this.#ended = this.#confined.confinement.refusal(
-          'a node of 0.4.0 or earlier',
-          'Upgrade it',
-        );
-        this.close();
-        return;
-      }
-    }
     this.#hasGreeted = true;
     this.#frames.push(frame);
     this.#bytes += frame.length;

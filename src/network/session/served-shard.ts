@@ -1,19 +1,14 @@
 /** Answers the calls that only a shard of a cluster has: writes, pauses, commits, moves of slots. */
 
-import {
-  localAttempts,
-  TransactionRunner,
-  type TransactionShards,
-} from '../../protocols/transaction/index.js';
-import { isThemisError, malformed, probe, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, malformed, probe } from '../../runtime/base/index.js';
 import { bodyOf } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Runtime } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
   type JoiningNode,
   type JoinRangesRequest,
   joinRanges,
+  notLeader,
   openRanges,
   type PausedShard,
   planReads,
@@ -29,7 +24,6 @@ import type { Handlers, Resource } from '../frames/index.js';
 import { handlersOf, serviceHandlers } from './calls/binding.js';
 import * as codecs from './calls/codecs.js';
 import { methods } from './calls/table.js';
-import { withPromises } from './legacy/ranges.js';
 import type { ServedCalls, ServedShard } from './served-calls.js';
 
 /** Room for the flags and the two lengths of an encoded entry. */
@@ -93,17 +87,11 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
       return paused;
     },
     resume: (number) => resources.get(number, ServedPause).paused.resume(),
-    openRange: async (shard, number, request) => {
-      const { cursor, ...leader } = await serviceAt(shard).openRange(request);
-      return { ...leader, ...(await firstPage(calls, number, cursor, request)) };
-    },
     scanShards: async (_, number, request) => {
       const witnessed = promisesAt(serviceAt, request.promisesOf);
       return { witnessed, ...(await scanShards(number, request)) };
     },
-    openRanges: (_, number, request) => {
-      return withPromises(scanShards(number, request), serviceAt, request);
-    },
+    promised: (shard) => promiseAt(serviceAt, shard) ?? Promise.reject(notLeader(null)),
     witness: (shards) => promisesAt(serviceAt, shards),
   });
 }
@@ -144,7 +132,6 @@ export function joinHandlers(
       const witnessed = promisesAt(serviceOf, request.ranges.promisesOf);
       return { witnessed, ...(await join(request)) };
     },
-    joinRanges: (_, request) => withPromises(join(request), serviceOf, request.ranges),
   });
 }
 
@@ -174,20 +161,14 @@ async function firstPage(
 /** A replica as all connections of its node read it. */
 export interface ServedReplica extends ServedShard {
   readonly service: ShardService;
-  readonly transactions: TransactionRunner;
 }
 
 const newest = { kind: 'newest' } as const;
 const settled = { kind: 'settled' } as const;
 
-export function servedReplica(
-  service: ShardService,
-  { timers, keepAlive }: Pick<Runtime, 'timers' | 'keepAlive'>,
-): ServedReplica {
-  const attempts = localAttempts(onlyShard(service));
+export function servedReplica(service: ShardService): ServedReplica {
   return {
     service,
-    transactions: new TransactionRunner({ timers, keepAlive, attempts }),
     get: async (key, at) => (await service.getMany([key], at))[0],
     getMany: (...read) => service.getMany(...read),
     iterate: (range, at) => service.iterate(range, at.kind === 'newest' ? settled : at),
@@ -208,21 +189,5 @@ export function servedReplica(
       return service.space;
     },
     changes: (range) => service.changes(range),
-  };
-}
-
-/** The caller's router has checked that the transaction names keys of one shard only. */
-function onlyShard(service: ShardService): TransactionShards {
-  return {
-    shardOf: () => 0,
-    open: async () => {
-      try {
-        return service.transactionShard();
-      } catch (error) {
-        if (!isThemisError(error, 'THEMIS_NOT_LEADER')) throw error;
-        // Another attempt here would fail, too: the caller must go to the next leader.
-        throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error, error.hints);
-      }
-    },
   };
 }

@@ -33,16 +33,6 @@ export function watchHandlers(
       return follower.next(edit);
     },
     wakeChanges: (number) => resources.find(number, ServedFollower)?.wake(),
-    follow: async (group, number, version, range) => {
-      const follower = addFollower(group, number, range);
-      try {
-        const everything = { number: 0, span: { low: '', high: null } };
-        const { page } = await follower.next({ removed: [], added: [everything] });
-        if (page.upTo <= version) await follower.next({ removed: [], added: [] });
-      } finally {
-        resources.close(number);
-      }
-    },
   });
 }
 

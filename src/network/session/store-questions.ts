@@ -1,5 +1,6 @@
 /** Rare calls about a whole store. They share the method `ask`, and travel as JSON. */
 
+import { featureLevel } from '../../protocols/metadata/index.js';
 import { checkEventQuery, type EventQuery } from '../../runtime/events/index.js';
 import { type FramePort, packageVersion } from '../../runtime/io/index.js';
 import { checkedQuestion, type SloQuestion } from '../../runtime/slo/index.js';
@@ -10,13 +11,15 @@ import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 export interface Greeting {
   /** The package version. */
   readonly version: string;
+  /** See feature-level.ts. The previous release sends none. */
+  readonly featureLevel?: number;
   readonly process: number;
   /** The process exits when its work is done. */
   readonly isCommand: boolean;
   /** How long that process has run. */
   readonly ageMs: number;
-  /** See StoreWatches; release 0.1.0b leaves it out. */
-  readonly storeId?: string | null;
+  /** See StoreWatches. */
+  readonly storeId: string | null;
   /** Absent unless the store was opened with `shared`. `version` is committed. */
   readonly sharing?: Sharing & { readonly version: number };
 }
@@ -53,7 +56,7 @@ export const questions = {
     { port, owner },
   ): Promise<Greeting> => {
     const { storeId } = store.watches;
-    const own = { version: packageVersion(), process: process.pid, storeId };
+    const own = { version: packageVersion(), featureLevel, process: process.pid, storeId };
     if (owner === undefined) return { ...own, ...greetCaller(port) };
     const { version } = await store.changes({});
     // The handles of every release wait for the end of a command.
@@ -75,8 +78,6 @@ export const questions = {
     return store.observe({ ...checkedQuestion(question), withCalls: question.withCalls === true });
   },
   takeSnapshot: (store) => store.takeSnapshot().then(() => null),
-  /** Asked by 0.4.0 and earlier, whose owners answer it without erasing large values. */
-  dropHistory: (store) => store.erase().then(() => null),
   erase: (store) => store.erase().then(() => null),
   compareReplicas: async (store, { shard }: { shard: number | null }) =>
     (await store.compareReplicas?.(shard)) ?? [],

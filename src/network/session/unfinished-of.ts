@@ -23,7 +23,6 @@ export function remoteUnfinished(
 ): UnfinishedTransactions {
   const list = async (options?: TransactionListOptions): Promise<TransactionListing> => {
     const answer = await ask({ allowEmpty: options?.allowEmpty === true });
-    if (Array.isArray(answer)) return listingOf(answer);
     return listingOf(answer.transactions, answer.missingShards);
   };
   return {
@@ -38,12 +37,9 @@ export function remoteUnfinished(
   };
 }
 
-/** Release 0.1.0b sends no `allowEmpty`; to it and from it, the answer is a complete array. */
 export async function answerUnfinished(store: PublicStore, { allowEmpty }: TransactionListOptions) {
   const transactions = await unfinishedOf(store).list({ allowEmpty });
-  if (allowEmpty !== undefined) return { transactions, missingShards: transactions.missingShards };
-  requireComplete(transactions);
-  return transactions;
+  return { transactions, missingShards: transactions.missingShards };
 }
 
 function requireComplete({ missingShards }: TransactionListing): void {

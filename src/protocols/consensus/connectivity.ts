@@ -24,7 +24,7 @@ interface BeatTiming {
 export interface ConnectivityTiming extends BeatTiming {
   /** Bounds of the adaptive timeout. Absent: `heartbeatTimeoutMs` is a constant. */
   readonly adaptive?: { readonly minMs: number; readonly maxMs: number } | undefined;
-  /** Absent: the node never rests, like a node of 0.1.0b. */
+  /** Absent: the node never rests. */
   readonly resting?: BeatTiming & { readonly afterMs: number };
 }
 
@@ -254,7 +254,6 @@ export class Connectivity implements ClusterView {
     return [...this.#peers.values()].map((peer) => {
       const heartbeat = { type, boot, sequence, echo: peer.sequence, heard, fit } as const;
       if (this.#timing.resting === undefined) return [peer.node, heartbeat];
-      // A silent peer may return as a node of 0.1.0b.
       const pace = resting && peer.fresh ? 'resting' : 'usual';
       const isBusy = nowMs < this.#busyUntilMs && peer.fresh && peer.pace !== undefined;
       return [peer.node, isBusy ? { ...heartbeat, pace, isBusy } : { ...heartbeat, pace }];

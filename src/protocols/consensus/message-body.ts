@@ -198,13 +198,10 @@ export function takeBody(
   }
 }
 
-/**
- * The pace is in the bits of the sequence from 48 on. 0.1.0b takes `usual` for a part of
- * the number, and echoes it; it is never sent `resting`.
- */
+/** The pace is in the bits of the sequence from 48 on. */
 const paces = [undefined, 'usual', 'resting'] as const;
 const paceUnit = 2 ** 48;
-/** Added to the echo, where 0.1.0c ignores it. 0.1.0b is never sent it, and echoes a lower pace. */
+/** Added to the echo of a busy node. */
 const busyEcho = 4 * paceUnit;
 
 function putHeartbeat(writer: FieldWriter, message: Heartbeat): void {

@@ -4,7 +4,7 @@
  *   offset  size  field
  *        0     4  checksum      CRC32C of bytes [4, length)
  *        4     4  length        of this message
- *        8     2  version       1; 2 if it has a short command, so that 0.2.0 drops its packet
+ *        8     2  version       1; 2 if it has a short command
  *       10     1  type          types below
  *       11     1  from          node
  *       12     1  to            node

@@ -18,6 +18,7 @@ import {
 import { SlotMap } from './slot-map.js';
 import type { SlotMove } from './slot-move.js';
 import {
+  decodeLevel,
   decodeMove,
   decodeNode,
   decodePowerOffs,
@@ -36,10 +37,9 @@ export interface Topology {
   readonly shards: readonly ShardRecord[];
   /** Null before there is a map. */
   readonly slots: SlotMap | null;
-  /**
-   * Replicas of each shard. Absent if there were always three. Once it is present, every node
-   * honours it (`honoursReplicas`): an earlier release would place three.
-   */
+  /** The ratchet: see feature-level.ts. Absent until it has moved, and in an embedded cluster. */
+  readonly level?: number;
+  /** Replicas of each shard. Absent if there were always three. */
   readonly replicasWanted?: number;
   /** The last move of slots; absent before the first one. */
   readonly move?: SlotMove;
@@ -140,6 +140,7 @@ function topologyOf(records: ReadonlyMap<string, DirectoryRecord>): Topology {
     else if (name === 'slots') others.slots = SlotMap.decode(value);
     else if (name === 'move') others.move = decodeMove(value);
     else if (name === 'power-offs') others.powerOffs = decodePowerOffs(value);
+    else if (name === 'level') others.level = decodeLevel(value);
     else if (name === 'replicas') others.replicasWanted = decodeReplicas(value);
   }
   nodes.sort((a, b) => a.node - b.node);
@@ -148,7 +149,7 @@ function topologyOf(records: ReadonlyMap<string, DirectoryRecord>): Topology {
 }
 
 function valuesOf(update: TopologyUpdate) {
-  const { nodes = [], shards = [], slots = null, move } = update;
+  const { nodes = [], shards = [], slots = null, move, level } = update;
   const { powerOffs: attempts, replicasWanted: replicas } = update;
   return [
     ...nodes.map((node) => [`node/${node.node}`, encodeJson(node)] as const),
@@ -156,6 +157,7 @@ function valuesOf(update: TopologyUpdate) {
     ...(slots === null ? [] : [['slots', slots.encode()] as const]),
     ...(move === undefined ? [] : [['move', encodeJson(move)] as const]),
     ...(attempts === undefined ? [] : [['power-offs', encodeJson({ attempts })] as const]),
+    ...(level === undefined ? [] : [['level', encodeJson({ level })] as const]),
     ...(replicas === undefined ? [] : [['replicas', encodeJson({ replicas })] as const]),
   ];
 }

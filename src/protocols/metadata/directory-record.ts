@@ -12,8 +12,7 @@
  *                24     8  index of the command that wrote it
  *                32        value
  *
- * Stores of earlier releases may also have keys that begin with 00, 80 or 03 02; nothing reads
- * them.
+ * Old stores may also have keys that begin with 00, 80 or 03 02; nothing reads them.
  */
 import { bufferOf, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
 

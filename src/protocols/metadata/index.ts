@@ -17,9 +17,15 @@ export {
 } from './cluster-directory.js';
 export { directoryKey } from './directory-record.js';
 export {
+  checkLevel,
+  clusterLevel,
+  featureLevel,
+  previousRelease,
+  raisedLevel,
+} from './feature-level.js';
+export {
   type FoundingPlan,
   type GroupMembers,
-  honoursReplicas,
   type Introduction,
   isOlderStart,
   isTakingPart,

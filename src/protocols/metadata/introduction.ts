@@ -11,7 +11,7 @@ export interface NodeBoot {
 
 export interface NodeStart extends NodeBoot {
   readonly node: number;
-  /** The address of that process. Absent if a node of 0.1.0b forwarded this record. */
+  /** The address of that process. Absent in a fence, and in old stored records. */
   readonly address?: string | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface NodeMembership extends VersionedTopology {
   readonly founders: number;
   /** Replicas of every shard in an embedded cluster; absent for nodes that are processes. */
   readonly replicas?: number;
-  /** The log's segment size, which a new log adopts. Absent for 0.1.0b. */
+  /** The log's segment size, which a new log adopts. Absent in old stored records. */
   readonly segmentBytes?: number;
   /** The zone given at the last start; the directory may lag behind. Not sent to other nodes. */
   readonly zone?: string;
@@ -127,24 +127,12 @@ export interface Introduction {
   readonly led: readonly GroupMembers[];
   /** Number of fragments of large values on the node's devices. */
   readonly fragments: number;
-  /** Whether the node supports shard splits. Every release with nodes sends true. */
-  readonly splitsShards?: boolean;
   /** The node's own count of journal records, and the counts from its peers. */
   readonly journals?: readonly NodeJournals[];
-  /** Absent for 0.1.0b. */
   readonly vitals?: NodeVitals;
-  /** Absent below feature level 2. */
   readonly load?: LoadReport;
-  /** As in the greeting of a session. Absent before 0.2.0. */
-  readonly featureLevel?: number;
-}
-
-/** The feature level from which a node honours `replicasWanted`, and a founding by zones. */
-const levelOfReplicas = 2;
-
-/** Whether the sender of an introduction or a request to join has `levelOfReplicas`. */
-export function honoursReplicas({ featureLevel = 0 }: Pick<Introduction, 'featureLevel'>): boolean {
-  return featureLevel >= levelOfReplicas;
+  /** See feature-level.ts. */
+  readonly featureLevel: number;
 }
 
 /** Whether the node takes part in consensus. False while it still waits for its incarnation. */

@@ -9,8 +9,7 @@ export interface JoinRequest {
   readonly zone: string;
   /** The node's previous number and incarnation, if its folder still records them. */
   readonly former: MemberName | null;
-  /** Absent before 0.2.0. */
-  readonly featureLevel?: number;
+  readonly featureLevel: number;
 }
 
 /** Ends an incarnation. Repeating it changes nothing, also after the node has rejoined. */

@@ -74,7 +74,7 @@ export interface ShardRecord {
   readonly founders?: readonly MemberName[];
 }
 
-/** The format has a `leader` field, which only 0.1.0a used. */
+/** The format has a `leader` field, which nothing reads. */
 export function encodeShard(shard: ShardRecord): Uint8Array {
   return encodeJson({ ...shard, leader: null });
 }
@@ -105,6 +105,13 @@ export function decodePowerOffs(bytes: Uint8Array): PowerOffRecord[] {
 /** Whether the shards of a cluster of nodes may have this many replicas. */
 export function isReplicaCount(value: unknown): value is number {
   return value === limits.replicasDefault || value === limits.replicasMax;
+}
+
+/** Throws THEMIS_STATE_CORRUPT. */
+export function decodeLevel(bytes: Uint8Array): number {
+  const { level } = fieldsOf(bytes);
+  if (isCount(level)) return level;
+  throw malformed('the feature level', bytes);
 }
 
 /** Throws THEMIS_STATE_CORRUPT. */

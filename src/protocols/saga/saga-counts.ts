@@ -48,7 +48,7 @@ export class ReportedSagas implements SagaMeter {
   /** Never rejects. */
   flush(): Promise<void> {
     const events = this.#events.splice(0);
-    // A node of 0.1.0b lacks the call; the client's own metrics still have the counts.
+    // If the call fails, the client's own metrics still have the counts.
     if (events.length > 0) this.#sent = this.#send(events).catch(harmless('the counts are a copy'));
     return this.#sent;
   }

@@ -50,9 +50,9 @@ export interface SagaRecord {
   readonly state: SagaState;
   /** The failure that made the saga compensate. */
   readonly error: string | null;
-  /** Absent if no function threw, and in records of 0.1.0b. */
+  /** Absent if no function threw, and in old records. */
   readonly thrown?: ThrownError | undefined;
-  /** Set when the pivot has or may have taken effect. 0.1.0b did not set it. */
+  /** Set when the pivot has or may have taken effect. Old records lack it. */
   readonly isPastPivot?: boolean;
   /** Results by step name. */
   readonly results: Readonly<Record<string, unknown>>;

@@ -4,7 +4,7 @@
  *
  *   `tracked`            keys and ranges, with the ballot and version of remote-reads.ts. The
  *                        leader compares them with its recorded writes, within one tick
- *   `keys` and `ranges`  each with its own version, from clients of 0.1.0b. The leader reads the
+ *   `keys` and `ranges`  each with its own version. The leader reads the
  *                        stored versions, which may wait for the disk
  *
  * Every check throws THEMIS_TRANSACTION_CONFLICT, so that the transaction runs again.

@@ -41,7 +41,7 @@ export const caughtUpMs = 2_500;
 export const behindMs = 5_000;
 /** A lag of so many entries never counts: followers learn of commits with the next message. */
 export const lagEntriesIgnored = 8;
-/** The same for nodes of 0.1.0b, which do not measure their lag in time. */
+/** The same for replicas that report no lag in time. */
 export const lagEntriesOfUnmeasured = 1_000;
 /** Problems that the sentence of a verdict names; its findings have all. */
 export const problemsInSentenceMax = 3;

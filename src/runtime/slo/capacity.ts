@@ -19,7 +19,7 @@ export interface NodeCapacity {
   /** 0 for an embedded store. */
   readonly node: number;
   readonly dataBytes: number;
-  /** The whole folder, as `du` counts it. Null until it is measured, and up to release 0.3.0. */
+  /** The whole folder, as `du` counts it. Null until it is measured. */
   readonly folderBytes: number | null;
   /** Null while the history is too short. */
   readonly dataBytesPerDay: number | null;

@@ -49,7 +49,7 @@ export class GivenUpCalls implements CallTimer {
     if (send === undefined) return;
     const counts = this.#counts.map((calls) => Math.min(calls, limits.sloGivenUpCallsMax));
     this.#counts.fill(0);
-    await send(counts).catch(harmless('a node of 0.1.0b lacks the call'));
+    await send(counts).catch(harmless('only the counts are lost'));
   }
 
   close(): Promise<void> {

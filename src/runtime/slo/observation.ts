@@ -48,10 +48,9 @@ export interface NodeObservation {
   readonly durability: Durability;
   readonly disk: DiskSpace | null;
   readonly dataBytes: number | null;
-  /** Absent up to release 0.3.0. */
   readonly folderBytes?: number | null;
   readonly warnings: readonly SloWarning[];
-  /** Only after `withCalls`, and from 0.2.0 on. */
+  /** Only after `withCalls`. */
   readonly calls?: SampledCalls;
 }
 

@@ -50,7 +50,7 @@ export interface Cut {
   shardCuts(): readonly ShardCut[] | Promise<readonly ShardCut[]>;
   /**
    * Behind a connection: whether a node that holds a part of the cut is draining. Rejects if the
-   * cut can no longer be read, and with THEMIS_CALL_UNKNOWN before 0.2.0.
+   * cut can no longer be read.
    */
   mustMove?(): Promise<boolean>;
   /** Call it once, after its cursors are closed. */
@@ -70,10 +70,7 @@ export interface TransactionCommit {
   readonly isContended?: boolean;
   /** The first part is at the home shard, which logs the decision. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
-  /**
-   * Replaces the `expiresMs` of the parts if a turn holds up expiries. A coordinator before 0.2.0
-   * ignores it, and commits before the first expiry or not at all.
-   */
+  /** Replaces the `expiresMs` of the parts if a turn holds up expiries. */
   readonly deadlines?: Deadlines;
 }
 

@@ -46,7 +46,7 @@ export interface ErasureAnswer {
 }
 
 /** After these causes a replica may need the logs and files that the next steps would delete. */
-const stoppingCauses: readonly ErasureCause[] = ['node', 'release', 'replica', 'damage', 'split'];
+const stoppingCauses: readonly ErasureCause[] = ['node', 'replica', 'damage', 'split'];
 
 export function stopsErasure({ cause }: Obstacle): boolean {
   return stoppingCauses.includes(cause);

@@ -60,7 +60,7 @@ export interface FragmentNode {
   remove(blobs: readonly BlobExtent[]): Promise<void>;
   /** Whether the node's replica of a shard still holds a snapshot from its time as the leader. */
   hasSnapshot(group: number): Promise<boolean>;
-  /** Null if the node can store no fragments. Releases up to 0.4.0 refuse the call. */
+  /** Null if the node can store no fragments. */
   space(): Promise<FragmentSpace | null>;
   /** Deletes a fragment of which there is another copy. */
   drop(name: FragmentName, fence: RepairFence): Promise<void>;

@@ -81,9 +81,9 @@ export interface CriticalZone {
 }
 
 export interface NodeHealth extends NodeRecord {
-  /** Null for a silent node, and in `health()` for a node of 0.1.0b. */
+  /** Null for a silent node. */
   readonly version: string | null;
-  /** The version, but `0.1.0b` or `0.1.0c` for the releases that share 0.1.0. Absent if silent. */
+  /** The version of its package. Absent if silent. */
   readonly release?: string;
   /** The first that applies, from `silent` on. `expired`: its certificate. */
   readonly condition:

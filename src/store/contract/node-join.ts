@@ -1,5 +1,5 @@
 /** A node's part in a query with a join: see router/routed-joins.ts. */
-import { isBytes, probe } from '../../runtime/base/index.js';
+import { isBytes, must, probe } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   asInternal,
@@ -135,7 +135,10 @@ async function conditionHolds(
 ): Promise<boolean> {
   if (condition === null) return true;
   const { shard, key, value } = condition;
-  const { cursor } = await node.serviceOf(shard).openRange(requestOfKey(key));
+  const { cursor } = await must(
+    node.serviceOf(shard).openRange?.(requestOfKey(key)),
+    'the shard is local',
+  );
   try {
     return hasValue((await cursor?.nextv(1))?.[0], value);
   } finally {

@@ -8,8 +8,9 @@
  *
  * Invariant: all three steps run within one tick, so no shard commits between them.
  */
+
 import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
-import { compareKeys, harmless, type KeyRange } from '../../runtime/base/index.js';
+import { compareKeys, harmless, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import { BoundedMerge, type ScanMemory } from '../scans/index.js';
@@ -104,7 +105,9 @@ export async function openRanges(
   reads: readonly ShardRead[],
   memory?: ScanMemory,
 ): Promise<OpenedRanges> {
-  const answers = reads.map(async ({ service, request }) => service.openRange(request));
+  const answers = reads.map(async ({ service, request }) =>
+    must(service.openRange?.(request), 'the shard is local'),
+  );
   const opened = await Promise.all(answers).catch((error: unknown) => {
     for (const answer of answers) answer.then(closeRange, harmless('the first error counts'));
     throw error;

@@ -1,4 +1,4 @@
-/** A node's status report for clients. 0.1.0b leaves out the optional fields. */
+/** A node's status report for clients. */
 
 import type { NodeRecord } from '../../protocols/metadata/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
@@ -8,11 +8,11 @@ import type { AuditProgress, ReplicaStatus } from './status.js';
 
 export interface NodeReport {
   readonly kernel: string;
-  /** Its addon was built without LevelDB. Absent in earlier releases. */
+  /** Its addon was built without LevelDB. */
   readonly lacksLevelDb?: boolean;
   /** One sentence for each problem. */
   readonly findings: readonly string[];
-  /** `findings` as data. Absent up to release 0.2.0. */
+  /** `findings` as data. */
   readonly problems?: readonly ReportedFinding[];
   readonly groups: readonly ReplicaReport[];
   /**
@@ -24,7 +24,7 @@ export interface NodeReport {
   readonly shards?: readonly ShardHealthReport[];
   /** The oldest lease of the node's callers. */
   readonly oldestSnapshot?: OldestSnapshot | null;
-  /** The node adds the version floor of a restore to its versions. Absent in earlier releases. */
+  /** Always true. Clients of the previous release restore only if every node sends it. */
   readonly hasVersionFloors?: boolean;
   readonly version?: string;
   readonly phase?: 'starting' | 'ready' | 'draining' | 'stopped';
@@ -48,7 +48,7 @@ export interface NodeReport {
   readonly stripeWidthMax?: number;
   /** Fragments that every whole value of those shards can lose; absent without large values. */
   readonly parityMin?: number;
-  /** For each of those shards, the values that need a zone to be read. Absent up to 0.4.0. */
+  /** For each of those shards, the values that need a zone to be read. */
   readonly valuesByCriticalZone?: readonly (readonly [zone: string, values: number])[];
   /** Size of the files of its log. */
   readonly segmentBytes?: number | undefined;
@@ -89,7 +89,7 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly hasLeftLeader?: boolean;
   /** The replica votes, but its state lacks keys or entries, so it cannot stand in for another. */
   readonly isRestoring?: boolean;
-  /** Present while its state is not whole. Absent up to 0.4.0. */
+  /** Present while its state is not whole. */
   readonly restore?: RestoreStep | undefined;
   /** Its state has ranges in doubt that every other voter lacks, too. */
   readonly hasLostKeys?: boolean;
@@ -128,9 +128,9 @@ export interface SplitReport {
   readonly from: number;
   readonly to: number;
   readonly phase: 'copying' | 'clearing';
-  /** Keys that this node has copied, or deleted. Up to 0.3.0, always the copied ones. */
+  /** Keys that this node has copied, or deleted. */
   readonly keys: number;
-  /** An estimate until the copy has ended. Null while unknown, and absent up to 0.3.0. */
+  /** An estimate until the copy has ended. Null while unknown. */
   readonly total?: number | null;
   /** Why the last attempt failed. */
   readonly failure: string | null;

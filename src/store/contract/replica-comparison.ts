@@ -36,7 +36,7 @@ export type ComparisonRequest = { readonly group: number } & (
       readonly kind: 'expect';
       readonly id: number;
       readonly query: DigestQuery;
-      /** See PassOptions. Releases up to 0.3.0 neither send nor read it. */
+      /** See PassOptions. */
       readonly isRequested?: boolean;
     }
   | { readonly kind: 'digest'; readonly id: number }

@@ -25,7 +25,7 @@ import type {
   StoreEntry,
 } from '../../storage/state/index.js';
 import type { ChangeFeed, ChangePage } from '../watch/index.js';
-import type { Increment, WriteOperation } from '../writes/index.js';
+import type { WriteOperation } from '../writes/index.js';
 import type { CommandAnswer, CommandNumber, CommandSession, ShardCommand } from './commands.js';
 import type { NodeCoordinator } from './coordinator.js';
 import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.js';
@@ -39,7 +39,7 @@ export type ReadPoint =
   | { readonly kind: 'newest' }
   /**
    * The version that `hold` returned, at the node that holds it. A cursor judges expiry by
-   * `wallMs`. Default, and before 0.2.0: the node's clock at each page.
+   * `wallMs`. Default: the node's clock at each page.
    */
   | { readonly kind: 'held'; readonly version: number; readonly wallMs?: number | undefined }
   /**
@@ -146,8 +146,6 @@ export interface ShardService {
    * THEMIS_OUTCOME_UNKNOWN nothing is written.
    */
   command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer>;
-  /** The command of an increment with `addsExpiry`, which `command` does not send. */
-  expiringIncrement(number: CommandNumber, increment: Increment): Promise<CommandAnswer>;
   /** With `keysOnly`, a value may be `omittedValue`. `pace` slices a read at a held version. */
   getMany(
     keys: readonly Uint8Array[],
@@ -175,8 +173,8 @@ export interface ShardService {
    * Resolves when the node has confirmed its leadership.
    */
   query?(query: StateQuery, visitor: EntryVisitor): Promise<void> | null;
-  /** Opens a cursor, and resolves when its version is committed. */
-  openRange(request: RangeRequest): Promise<OpenedRange>;
+  /** Within a process: opens a cursor, and resolves when its version is committed. */
+  openRange?(request: RangeRequest): Promise<OpenedRange>;
   /** Within a process: whether the range is unlocked, and unwritten since the request's version. */
   isUnchanged?(request: RangeRequest): boolean;
   /**
@@ -190,8 +188,6 @@ export interface ShardService {
   joinRanges?(request: JoinRangesRequest): Promise<JoinedRanges>;
   /** Within a process: a small value that the key has had, if this replica can read one. */
   getStale?(key: Uint8Array): StaleValue;
-  /** The replica's highest promise, whether or not it leads. */
-  promised(): Promise<ReplicaPromise>;
   /**
    * Keeps the newest version readable at this node; returns it, or resolves with it. Versions of
    * all shards of a process that are held in one tick are those of one moment.
@@ -294,7 +290,7 @@ export type StaleValue = Buffer | undefined | Promise<Buffer | undefined>;
 export interface RangeLeaders {
   /** One for each of the request's `shards`. */
   readonly leaders: readonly RangeLeader[];
-  /** One for each of the request's `promisesOf`. Absent below feature level 6. */
+  /** One for each of the request's `promisesOf`. */
   readonly witnessed?: readonly (WitnessAnswer | null)[];
 }
 

@@ -139,7 +139,7 @@ function absenceOf(report: NodeReport | null, isVoter: boolean): ReplicaHealth['
   return isVoter && report.waitsFor !== undefined ? 'behind' : 'copying';
 }
 
-/** Guesses the metadata shard's voters, which 0.1.0b does not report. Silent nodes come last. */
+/** Guesses the metadata shard's voters, if no replica reports them. Silent nodes come last. */
 function presumedVoters({ nodes }: ClusterReport, answered: readonly AnsweredReplica[]): number[] {
   const voting = answered.filter(({ role }) => role !== 'learner').map(({ node }) => node);
   const silent = nodes.filter(({ report, state }) => report === null && state === 'ACTIVE');

@@ -23,7 +23,6 @@ import { awaitedForValues, blobFindings, parityOf, withoutParity } from './blob-
 import { caveatsOf } from './caveats.js';
 import { findingSentence, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
-import { legacyFinding } from './legacy.js';
 import { judgeNodes, silenceOf } from './node-health.js';
 import { capitalized, groupsName, named, plural } from './words.js';
 import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.js';
@@ -76,9 +75,7 @@ function judgeCluster(cluster: ClusterReport): Health {
     nodes.filter(({ condition }) => conditions.includes(condition));
   const numbers = having('silent').map(({ node }) => node);
   const outages = [...outagesOf(used), ...lostKeys(cluster), ...awaitedKeys(cluster)];
-  const reported = cluster.nodes.flatMap(
-    ({ report: one }) => one?.problems ?? one?.findings.map(legacyFinding) ?? [],
-  );
+  const reported = cluster.nodes.flatMap(({ report: one }) => one?.problems ?? []);
   const problemsWith = (ofNodes: readonly ReportedFinding[]): string[] => [
     ...having('starting', 'expired', 'not storing', 'cut off').map(({ why }) => why),
     ...ofNodes.map(findingSentence),
@@ -214,7 +211,7 @@ function worded(
   return { sentence, causes, summary: frame(causes[0] ?? '') };
 }
 
-/** Nodes of 0.1.0b do not send their segment size to a joining node. */
+/** Only folders of old clusters can differ: a new node adopts the cluster's size. */
 function unequalLogs({ nodes }: ClusterReport): string[] {
   const known = nodes.flatMap(({ node, report }) => {
     return report?.segmentBytes === undefined ? [] : { node, bytes: report.segmentBytes };

@@ -8,7 +8,6 @@ import type {
   ClusterReport,
   GroupHealth,
   NodeHealth,
-  NodeReport,
   ReplicaHealth,
   ReportedNode,
 } from '../contract/index.js';
@@ -46,7 +45,7 @@ export function judgeNodes(
     return {
       ...record,
       version: report?.version ?? null,
-      ...(report !== null && { release: releaseName(report) }),
+      ...(report !== null && { release: report.version }),
       ...conditionOf(reported, used, cluster),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
@@ -60,12 +59,6 @@ export function judgeNodes(
             parityAtRisk(reported, cluster, stopping))),
     };
   });
-}
-
-/** Two releases with nodes have the version 0.1.0. Only the later one reports its phase. */
-function releaseName({ version = '0.1.0', phase }: NodeReport): string {
-  if (version !== '0.1.0') return version;
-  return phase === undefined ? '0.1.0b' : '0.1.0c';
 }
 
 /**
@@ -204,11 +197,9 @@ function surveyOf(
   shards: readonly GroupHealth[],
   values: readonly ShardHealthReport[],
 ): ClusterSurvey {
-  // Between two leaders nobody reports the values of a shard. 0.1.0b has no `isServing`.
+  // Between two leaders nobody reports the values of a shard.
   const replicas = cluster.nodes.flatMap(({ report }) => report?.groups ?? []);
-  const led = new Set(
-    replicas.flatMap(({ group, role, isServing = role === 'leader' }) => (isServing ? group : [])),
-  );
+  const led = new Set(replicas.flatMap(({ group, isServing }) => (isServing ? group : [])));
   const hasValues = cluster.nodes.some(({ report }) => (report?.fragments ?? 0) > 0);
   const isUnsurveyed =
     values.some(({ lastScan }) => lastScan === null) ||

@@ -1,6 +1,6 @@
 /**
  * A join that another process gives up has cost a round trip, and the next one would mostly fail
- * for the same reason: long records, a busy range, an earlier release. So each join backs off.
+ * for the same reason: long records, or a busy range. So each join backs off.
  */
 import { SkippedTries } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';

@@ -31,7 +31,6 @@ export type { RawChange } from './subscription.js';
 export {
   positionInvalid,
   readPosition,
-  shardSplit,
   soleShard,
   type Versions,
 } from './watch-position.js';

@@ -127,8 +127,3 @@ export function versionAmbiguous({ text }: GivenPosition): ThemisError {
     'Save positions from then on.';
   return new ThemisError('THEMIS_REVISION_COMPACTED', message);
 }
-
-export function shardSplit(cause?: unknown): ThemisError {
-  const message = `A shard of the watched range was split since. ${advice}`;
-  return new ThemisError('THEMIS_REVISION_COMPACTED', message, cause);
-}

@@ -11,7 +11,7 @@ export interface Increment {
   /** The expiry of a new counter. Undefined for never. */
   readonly expiresMs: number | undefined;
   /** A stored counter without an expiry gets `expiresMs`, too. */
-  readonly addsExpiry?: boolean;
+  readonly addsExpiry?: boolean | undefined;
 }
 
 /** After a refusal nothing is written. */

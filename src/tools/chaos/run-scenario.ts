@@ -48,10 +48,12 @@ export async function runScenario(
     deps.note(`starting ${first.length} nodes and ${clientHosts.length} clients in ${site.folder}`);
     cluster = await OwnCluster.prepare(site, first, scenario.moreAddresses ?? 0);
     const program = scenario.isUpgrade ? (from ?? undefined) : undefined;
+    const clientRelease = program?.at(-1);
+    cluster.clientRelease = clientRelease;
     await cluster.start(first, { program, flags: scenario.flags?.(site) ?? [] });
     await cluster.healthy();
     const { addresses: endpoints, certificates, events } = cluster;
-    const job = { ...shared, endpoints, certificates, workloads, seed };
+    const job = { ...shared, endpoints, certificates, workloads, seed, clientRelease };
     const clients = new Clients(site, job);
     for (const host of clientHosts) await cluster.route(host);
     await clients.startAll();

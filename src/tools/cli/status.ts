@@ -34,7 +34,7 @@ const definitionsWaitMs = 3_000;
 
 export async function run(context: CommandContext): Promise<Answer> {
   const [found, traffic] = await queryStore(context, (store) => {
-    // An earlier release has no answer about its traffic.
+    // The status is useful without the traffic.
     const asked = store.traffic().catch((error: unknown) => {
       if (isThemisError(error)) return null;
       throw error;
@@ -110,7 +110,7 @@ function statusText(context: CommandContext, report: StatusReport): string {
   return `${renderPairs(pairs, columns)}${table}`;
 }
 
-/** `oldest` is null if nothing is open, and undefined from an earlier release. */
+/** `oldest` is null if nothing is open. */
 function openText(oldest: StoreStatus['oldestSnapshot'] | undefined): string {
   if (oldest === null || oldest === undefined) return 'none';
   const { kind, client, ageMs } = oldest;

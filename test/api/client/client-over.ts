@@ -22,7 +22,6 @@ export async function clientOver(
     kernel: loadKernel().kernel,
     policy: new CallPolicy({ clock, timers, random, arena }),
     given: () => [],
-    identify: () => Promise.reject(new Error('every node sends its identity')),
     close: async () => undefined,
     near: null,
     ...deps,

@@ -6,7 +6,7 @@ import { RemoteThemis } from '../../../src/api/database/index.js';
 import { typed } from '../../../src/index.js';
 import { Caller } from '../../../src/network/frames/index.js';
 import { methodOf } from '../../../src/network/session/calls/table.js';
-import { codeOf, KiB, ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, KiB } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import type { ShardService } from '../../../src/store/contract/index.js';
 import { virtualClock } from '../../fixtures/virtual-runtime.js';
@@ -21,16 +21,13 @@ interface Order {
   readonly note: string;
 }
 
-const readCalls = new Set(['joinShards', 'joinRanges', 'scanShards', 'readKey', 'readKeys']);
+const readCalls = new Set(['joinShards', 'scanShards', 'readKey', 'readKeys']);
 const called = new Set<string>();
-let areJoinsUnknown = false;
 const { begin } = Caller.prototype;
 test.before(() => {
   Caller.prototype.begin = function (method, ...others) {
     const name = methodOf(method)?.name ?? '';
     if (readCalls.has(name)) called.add(name);
-    if (areJoinsUnknown && name.startsWith('join'))
-      throw new ThemisError('THEMIS_CALL_UNKNOWN', 'No.');
     return begin.call(this, method, ...others);
   };
 });
@@ -73,7 +70,6 @@ async function openWorld(shards: number) {
     }
   };
   const close = async (): Promise<void> => {
-    areJoinsUnknown = false;
     await db.close();
     await served.store.close();
   };
@@ -116,18 +112,6 @@ test('a page of an index that another handle has dropped fails', async () => {
   await (await world.open()).dropIndex('byGroup');
   const page = world.orders.by('byGroup').page();
   assert.is(await page.catch(codeOf), 'THEMIS_COLLECTION_CHANGED');
-});
-
-test('nodes of an earlier release are seldom asked again', async () => {
-  await using world = await openWorld(4);
-  const all = ordersOf('a', 'short');
-  await world.orders.putMany(all);
-  areJoinsUnknown = true;
-  let asked = 0;
-  for (let round = 0; round < 40; round++) {
-    if ((await world.callsOfPages(all)).includes('joinShards')) asked++;
-  }
-  assert.ok(asked > 0 && asked <= 10, `asked in ${asked} rounds`);
 });
 
 test.run();

@@ -1,10 +1,12 @@
 /** A new client finds the one address that answers among many, in virtual time. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { NodeFinder } from '../../../src/api/client/node-finder.js';
 import { thisMachine } from '../../../src/api/client/open-client-store.js';
 import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
 import type { KnownCluster } from '../../../src/network/rpc/index.js';
+import { featureLevel } from '../../../src/protocols/metadata/index.js';
 import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
@@ -14,7 +16,13 @@ import { VirtualTime } from '../../network/resilience/virtual-time.js';
 type Answer = () => Promise<KnownCluster>;
 
 const places = Array.from({ length: limits.endpointsMax }, (_, at) => `127.0.0.1:${at + 1}`);
-const described: Answer = async () => ({ revision: 1, clusterId: 'a', nodes: [], shards: [] });
+const described: Answer = async () => ({
+  revision: 1,
+  level: featureLevel,
+  clusterId: 'a',
+  nodes: [],
+  shards: [],
+});
 const refused: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'refused'));
 const denied: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAUTHENTICATED', 'revoked'));
 const silent: Answer = () => new Promise(() => undefined);

@@ -1,4 +1,5 @@
 /** The sessions of clients and of nodes, while nodes hang and after they are back. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ClusterAccess } from '../../../src/api/client/cluster-access.js';
@@ -8,6 +9,7 @@ import {
   type RemoteShard,
   ServedNode,
 } from '../../../src/network/session/index.js';
+import { featureLevel } from '../../../src/protocols/metadata/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { type FramePort, memoryFramePorts } from '../../../src/runtime/io/index.js';
@@ -77,7 +79,13 @@ class Outage extends VirtualTime {
 
   client(): ClusterAccess {
     const { clock, timers, openSession } = this;
-    const cluster = () => ({ revision: 1, clusterId: 'a', nodes: records, shards: [] });
+    const cluster = () => ({
+      revision: 1,
+      level: featureLevel,
+      clusterId: 'a',
+      nodes: records,
+      shards: [],
+    });
     return new ClusterAccess({ clock, timers, keepAlive, openSession, cluster, given: () => [] });
   }
 
@@ -88,7 +96,15 @@ class Outage extends VirtualTime {
       isLinked: () => false,
       neighbours: (target: number) => records.filter(({ node }) => node !== target),
     };
-    return new NodeTable({ clock, timers, keepAlive, openSession, mesh, clusterId: () => 'a' });
+    return new NodeTable({
+      clock,
+      timers,
+      keepAlive,
+      openSession,
+      mesh,
+      clusterId: () => 'a',
+      level: () => featureLevel,
+    });
   }
 
   /** One call after the other, so that no timer finds the connection unused. */

@@ -2,17 +2,10 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Answerer, type Serve } from '../../../src/network/frames/answerer.js';
-import { RefusedCalls } from '../../../src/network/frames/index.js';
-import { methods } from '../../../src/network/session/calls/table.js';
 import { RemoteNode, RemoteShard } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
-import {
-  type FramePort,
-  keepProcessAlive,
-  memoryFramePorts,
-} from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import { virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
@@ -85,42 +78,5 @@ for (const [whom, distance] of [
     await store.close();
   });
 }
-
-test('a relay of 0.1.0b is spared the calls that it lacks', async () => {
-  const sent: number[] = [];
-  const timers = virtualTimers;
-  const answer = (port: FramePort, serve: Serve) =>
-    new Answerer(port, { timers, serve, ended() {} });
-  const [near, far] = memoryFramePorts({ defer: setImmediate });
-  const relayed = new RefusedCalls((body) => {
-    sent.push(body.u8());
-    return null;
-  });
-  answer(far, (method, body) => {
-    body.varint();
-    if (method === methods.sendRelayed.number) relayed.split(Buffer.from(body.rest()));
-    if (method !== methods.nextRelayed.number) return Promise.resolve();
-    return hello.length > 0 ? Promise.resolve(hello.pop()) : new Promise<never>(() => undefined);
-  });
-  // The node behind the relay has the feature level 1.
-  const hello = [Buffer.from('040000000154484d5302020002', 'hex')];
-  const options = { timers, keepAlive: keepProcessAlive, lost: () => undefined, number: 1 };
-  const between = new RemoteNode({ ...options, connect: () => near });
-  const node = new RemoteNode({ ...options, connect: () => new RelayedPort(between.caller(), 2) });
-  const shard = new RemoteShard(node, 1);
-  const unanswered = [shard.confirm().catch(codeOf)];
-  for (let turns = 0; turns < 20; turns++) await new Promise(setImmediate);
-  const long = { type: 'put', key: bytes('a'), value: Buffer.alloc(MiB) } as const;
-  const part = { shard: 1, reads: { keys: [], ranges: [], tracked: null }, ticket: null };
-  const parts = [{ ...part, operations: [long] }];
-  const committed = shard.coordinator.commit({ name: '', protocol: 'two-phase', parts });
-  assert.is(await committed.catch(codeOf), 'THEMIS_CALL_UNKNOWN');
-  unanswered.push(shard.mark().catch(codeOf));
-  while (sent.length < 2) await new Promise(setImmediate);
-  assert.equal(sent, [methods.confirm.number, methods.mark.number]);
-  node.close();
-  between.close();
-  await Promise.all(unanswered);
-});
 
 test.run();

@@ -1,9 +1,11 @@
 /** The time until a client takes a relay, by the state of the node's own address. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ClusterAccess } from '../../../src/api/client/cluster-access.js';
 import { CheckedPort } from '../../../src/network/session/checked-port.js';
 import { type NamedRoute, NodeDialer } from '../../../src/network/session/node-dialer.js';
+import { featureLevel } from '../../../src/protocols/metadata/index.js';
 import { codeOf, messageOf, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { type FramePort, noListener } from '../../../src/runtime/io/index.js';
@@ -12,7 +14,7 @@ import { VirtualTime } from '../../network/resilience/virtual-time.js';
 
 type Address = 'answers' | 'refuses' | 'is silent';
 
-/** The hello of a node of 0.1.0b. */
+/** A hello without a greeting. */
 const hello = Buffer.from('020000000154484d530202', 'hex');
 
 const cases: [states: Address[], outcomes: string[]][] = [
@@ -174,9 +176,14 @@ test('the silence of one route does not hide the refusal on another', async () =
       clock: time.clock,
       timers: time.timers,
       keepAlive: () => () => undefined,
-      cluster: () => ({ revision: 1, clusterId: 'a', nodes: records, shards: [] }),
+      cluster: () => ({
+        revision: 1,
+        level: featureLevel,
+        clusterId: 'a',
+        nodes: records,
+        shards: [],
+      }),
       given: () => ['forward'],
-      identify: () => Promise.reject(new Error('no node answers')),
       openSession: () => {
         throw left.shift();
       },

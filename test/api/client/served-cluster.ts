@@ -11,7 +11,7 @@ import {
   RemoteShard,
   ServedNode,
 } from '../../../src/network/session/index.js';
-import { readSlots } from '../../../src/protocols/metadata/index.js';
+import { featureLevel, readSlots } from '../../../src/protocols/metadata/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import type { ValidatedOptions } from '../../../src/runtime/config/index.js';
 import {
@@ -106,7 +106,6 @@ export async function serveCluster(
     const { coordinator } = routerAt(number);
     return new ServedNode({
       timers,
-      keepAlive: keepProcessAlive,
       identity: () => ({ clusterId: 'a', node: number }),
       serviceOf: (group) => cluster.servicesOf(group).find(({ node }) => node === number),
       engine: () => ({
@@ -126,6 +125,7 @@ export async function serveCluster(
   const shards = cluster.numbers.filter((group) => group > 0);
   const description: KnownCluster = {
     revision: 1,
+    level: featureLevel,
     clusterId: 'a',
     nodes: [1, 2, 3].map((node) => ({
       node,

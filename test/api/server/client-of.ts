@@ -3,6 +3,7 @@
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
 import type { KnownCluster } from '../../../src/network/rpc/index.js';
+import { featureLevel } from '../../../src/protocols/metadata/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import type { NodeWorld } from '../../cluster/member/node-world.js';
 import { clientOver } from '../client/client-over.js';
@@ -14,7 +15,13 @@ export function descriptionBy(node: RunningNode): KnownCluster {
     nodes: [...own],
     slots: [{ first: shard, last: shard }],
   }));
-  return { revision: 1, clusterId: must(clusterId, 'it has joined'), nodes, shards: members };
+  return {
+    revision: 1,
+    level: featureLevel,
+    clusterId: must(clusterId, 'it has joined'),
+    nodes,
+    shards: members,
+  };
 }
 
 export function clientOf(

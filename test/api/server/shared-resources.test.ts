@@ -21,9 +21,7 @@ import {
 import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
 import type { CertificateFolder } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/index.js';
-import { releaseIn } from '../../../src/network/session/node-identity.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
-import { defaultBudget } from '../../../src/protocols/transaction/index.js';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
 import { nodeRuntime } from '../../../src/runtime/io/index.js';
 import { opening, record } from '../../network/rpc/records-by-hand.js';
@@ -63,7 +61,7 @@ class Client {
 
   newSession(): Caller {
     const port = this.#relay ? new RelayedPort(this.#relay, 1) : this.channel().openSession();
-    const caller = new Caller(port, { ...runtime, releaseIn });
+    const caller = new Caller(port, runtime);
     this.#ends.unshift(() => caller.close());
     return caller;
   }
@@ -166,12 +164,6 @@ function stage(client: Client, chunks: readonly Buffer[]): Promise<Buffer> {
   return staged;
 }
 
-function readInTransaction(client: Client): Promise<unknown> {
-  const [caller, number] = client.session();
-  caller.call(methods.transaction, shard, number, defaultBudget, 'two-phase').catch(ignore);
-  return caller.call(methods.readInTransaction, number, 1, [key], undefined);
-}
-
 /** Reads one piece of a value, and stalls. */
 async function beginRead(client: Client): Promise<unknown> {
   const manifest = await stage(client, [randomBytes(256 * KiB), ...wholeValue]);
@@ -227,7 +219,6 @@ const uses: Record<Exclude<ResourceName, 'load' | 'stripeReads'>, Use> = {
       return client.session()[0].call(methods.takeTurn, shard, keys);
     },
   },
-  transactions: { take: readInTransaction },
   watches: {
     take: (client) => {
       const [caller, number] = client.session();

@@ -1,9 +1,11 @@
 /** Copies of the folder of a running node, which lack what it accepted since. */
 // long: each case founds a cluster and copies its folders
 // real-time: it copies the real folders of running nodes
+
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { featureLevel } from '../../../src/protocols/metadata/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { clientOf } from '../../api/server/client-of.js';
@@ -14,7 +16,15 @@ import { NodeWorld } from './node-world.js';
 async function tell({ land, peers }: NodeWorld, from: number, to: number): Promise<void> {
   const links = land.links();
   const callsOf = (node: number) => links.callsOf(must(peers[node - 1], 'there is such a node'));
-  const nobody = { address: 'nobody', zone: '', plan: null, heard: [], led: [], fragments: 0 };
+  const nobody = {
+    address: 'nobody',
+    zone: '',
+    plan: null,
+    heard: [],
+    led: [],
+    fragments: 0,
+    featureLevel,
+  };
   const said = await callsOf(from).introduce({ ...nobody, membership: null });
   await callsOf(to).introduce(said);
   await links.close();

@@ -1,8 +1,9 @@
 /** A cluster that gets zones moves its replicas and fragments, and outlives its largest zone. */
 // virtual-time: whole clusters in memory
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nextPlacement } from '../../../src/protocols/metadata/index.js';
+import { featureLevel, nextPlacement } from '../../../src/protocols/metadata/index.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { pass } from '../../fixtures/virtual-runtime.js';
@@ -15,7 +16,15 @@ const filmOf = (key: Buffer) => Buffer.alloc(MiB + 1, key);
 /** The number of fragments at each node. */
 async function fragmentsOf({ land, peers }: NodeWorld): Promise<number[]> {
   const links = land.links();
-  const nobody = { address: 'nobody', zone: '', plan: null, heard: [], led: [], fragments: 0 };
+  const nobody = {
+    address: 'nobody',
+    zone: '',
+    plan: null,
+    heard: [],
+    led: [],
+    fragments: 0,
+    featureLevel,
+  };
   const asked = peers.map((peer) => links.callsOf(peer).introduce({ ...nobody, membership: null }));
   const answers = await Promise.all(asked).finally(() => links.close());
   return answers.map(({ fragments }) => fragments);

@@ -35,7 +35,6 @@ async function erased(faultyStep: string, fault: Fault) {
 }
 
 const rows: readonly [step: string, fault: Fault, lastStep: string, cause: string][] = [
-  ['begin', 'THEMIS_CALL_UNKNOWN', 'begin', 'release 2'],
   ['begin', { members: null }, 'begin', 'replica 0'],
   ['begin', { members: [1, 2, 3] }, 'begin', 'node 3'],
   ['begin', { obstacles: [{ cause: 'split', why: '' }] }, 'begin', 'split 2'],

@@ -46,10 +46,9 @@ test('an empty answer is complete, unless the caller allows otherwise', async ()
   assert.is(await time.until(unfinished.get('t').catch(codeOf)), 'THEMIS_UNAVAILABLE');
 });
 
-test('a command of 0.1.0b gets no incomplete list from the process of a store', async () => {
+test('the process of a store names the shards that its list lacks', async () => {
   const { time, unfinished } = shardsWith([part]);
   const store = Object.create({ unfinished });
-  assert.is(await time.until(answerUnfinished(store, {}).catch(codeOf)), 'THEMIS_UNAVAILABLE');
   const answer = await time.until(answerUnfinished(store, { allowEmpty: false }));
   assert.match(JSON.stringify(answer), '"missingShards":[2]');
 });

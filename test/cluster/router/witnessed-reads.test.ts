@@ -100,12 +100,12 @@ class Shard {
   }
 }
 
-const unknown = new ThemisError('THEMIS_CALL_UNKNOWN', 'an earlier release');
+const failure = new ThemisError('THEMIS_UNAVAILABLE', 'It is down.');
 const changes: Record<string, (shard: Shard) => unknown> = {
   'has promised a later ballot': (shard) => (shard.at(2).answer = { ...agreed, ballot: 6 }),
   'has lost its folder': (shard) => (shard.at(2).answer = { ...agreed, incarnation: 2 }),
   'was replaced by a copy': (shard) => (shard.at(2).answer = { ...agreed, boot: 0 }),
-  'has failed': (shard) => (shard.at(2).answer = unknown),
+  'has failed': (shard) => (shard.at(2).answer = failure),
   'is late': (shard) => (shard.at(2).delayMs = 1_000_000),
   'votes no more': (shard) => shard.voters.splice(1, 1, 9),
   'is too few for the new voters': (shard) => shard.voters.push(9),
@@ -151,9 +151,9 @@ test('slow followers delay one read', async () => {
   assert.is(shard.clock.monotonicMs() - beganMs, 200 * roundMs + limits.witnessLateMs);
 });
 
-test('followers of an earlier release are asked once in a while', async () => {
+test('followers that fail are asked once in a while', async () => {
   const shard = new Shard(3);
-  for (const node of [2, 3]) shard.at(node).answer = unknown;
+  for (const node of [2, 3]) shard.at(node).answer = failure;
   assert.is(await shard.read(100), 100);
   assert.is(shard.at(2).questions, 1);
   shard.at(2).answer = agreed;

@@ -145,9 +145,6 @@ test('no row that scans sends the key after the sublevel', async () => {
       await caller.call(methods.cursorInCut, cut, cursor, range);
       return next(cursor);
     },
-    openRange: (cursor) =>
-      firstPage(caller.call(methods.openRange, shard, cursor, { ...start, isOnlyShard: true })),
-    openRanges: (cursor) => firstPage(caller.call(methods.openRanges, shard, cursor, ranges)),
     scanShards: (cursor) => firstPage(caller.call(methods.scanShards, shard, cursor, ranges)),
   };
   for (const [name, { confined }] of Object.entries(methods)) {

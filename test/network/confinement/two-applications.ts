@@ -14,7 +14,6 @@ import {
   type Role,
 } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/index.js';
-import { releaseIn } from '../../../src/network/session/node-identity.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { readSlots, type SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
 import { must } from '../../../src/runtime/base/index.js';
@@ -153,7 +152,7 @@ export class TwoApplications {
   }
 
   #callerOn(port: FramePort): Caller {
-    const caller = new Caller(port, { ...this.#machine, releaseIn });
+    const caller = new Caller(port, this.#machine);
     this.#closing.push(() => caller.close());
     return caller;
   }

@@ -64,12 +64,12 @@ test('with the real bounds, a lone client gets the limit, and two more get a par
 });
 
 test('a freed unit goes to the waiting client that holds least', async () => {
-  const bounds = { transactions: { limit: 3, reserve: 0 } };
+  const bounds = { writtenStreams: { limit: 3, reserve: 0 } };
   const shares = new ClientShares(new VirtualTime(), bounds);
   const began: string[] = [];
   const ends: (() => void)[] = [];
   const runs = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1'].map((name) =>
-    shares.of(name.charAt(0)).run('transactions', 1, () => {
+    shares.of(name.charAt(0)).run('writtenStreams', 1, () => {
       began.push(name);
       return new Promise<void>((end) => ends.push(end));
     }),

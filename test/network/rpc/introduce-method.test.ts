@@ -17,7 +17,7 @@ function introductionOf(node: number, shards = 4) {
     starts: [{ ...self, node: 1, address: 'a:1' }],
   } as const;
   const rest = { zone: 'z', plan: null, heard: [1, 2], led: [], fragments: 3, journals: [] };
-  return { address: self.address, membership, splitsShards: true, ...rest } satisfies Introduction;
+  return { address: self.address, membership, featureLevel: 7, ...rest } satisfies Introduction;
 }
 
 test('the generated code reads what it writes, and the other way round', () => {
@@ -30,7 +30,7 @@ test('the generated code reads what it writes, and the other way round', () => {
   assert.equal(decode(encode(stranger).finish()), stranger);
 });
 
-test('a node that leads last arrives as such, and as restoring for earlier releases', () => {
+test('a node that leads last arrives as such, and as restoring outside of that field', () => {
   for (const isRestoring of [false, true]) {
     const load = { percent: 1, isBusy: false, isRestoring, leadsLast: true };
     const bytes = encode({ ...introductionOf(1), load }).finish();
@@ -46,7 +46,7 @@ test('the replicas and the feature level arrive', () => {
     ...first,
     plan,
     featureLevel: 2,
-    membership: { ...first.membership, replicasWanted: 5 },
+    membership: { ...first.membership, replicasWanted: 5, level: 7 },
   };
   assert.equal(decode(encode(own).finish()), own);
 });

@@ -54,7 +54,7 @@ test('a node that hangs is given up, and counts as silent', async () => {
 });
 
 test('an introduction waits longer only once its link has shown to be slow', async () => {
-  const none = { membership: null, plan: null, heard: [], led: [], fragments: 0 };
+  const none = { membership: null, plan: null, heard: [], led: [], fragments: 0, featureLevel: 7 };
   for (const [tcpMs, expected] of [
     [0, [limits.metadataCallMs, limits.metadataCallMs]],
     [1_050, [limits.metadataCallMs, 1_000 + limits.rpcConnectMs]],

@@ -1,47 +1,43 @@
-/** A caller reads the release of a node from its greeting, whichever release sent that. */
+/** The check of a node's greeting, and of the greeting of a store's process. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Answerer } from '../../../src/network/frames/index.js';
-import { RemoteNode } from '../../../src/network/session/index.js';
-import { nodeGreeting } from '../../../src/network/session/node-identity.js';
+import { Answerer, withGreeting } from '../../../src/network/frames/index.js';
+import { RemoteNode, requireUpgradedOwner } from '../../../src/network/session/index.js';
+import { greetedNode, nodeGreeting } from '../../../src/network/session/node-identity.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
-import {
-  keepProcessAlive,
-  memoryFramePorts,
-  packageVersion,
-} from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
 import { timers } from './recorded-ends.js';
 
-const identity = Buffer.from('0663306666656503', 'hex');
-const current = nodeGreeting({ clusterId: 'c0ffee', node: 3 });
-const later = Buffer.concat([identity, Buffer.from('\x09\x053.0.0 and more')]);
+/** The hello of a node, with this greeting in hexadecimal digits. */
+function helloWith(greeting: string): Buffer {
+  return withGreeting(Buffer.from('020000000154484d530202', 'hex'), Buffer.from(greeting, 'hex'));
+}
 
-for (const [name, greeting, level, version] of [
-  ['no greeting', undefined, 0, '0.1.0'],
-  ['an identity alone', identity, 1, '0.1.0'],
-  ['the greeting of this release', current, 7, packageVersion()],
-  ['a greeting with later fields', later, 9, '3.0.0'],
+const identity = '0663306666656503';
+const current = Buffer.from(nodeGreeting({ clusterId: 'c0ffee', node: 3 })).toString('hex');
+const previous = `${identity}0605302e352e30`;
+
+for (const [name, greeting, levelOfCluster, refusal] of [
+  ['no greeting', '', 6, /Stop all nodes and upgrade them, or .* to 0\.5\.0 first/],
+  ['an identity alone', identity, 6, /Stop all nodes/],
+  ['a node of 0.4.0', `${identity}0505302e342e30`, 6, /Stop all nodes/],
+  ['a node of 0.5.0 after the ratchet', previous, 7, /Upgrade that node/],
+  ['a node of 0.5.0 before the ratchet', previous, 6, null],
+  ['a node of this release', current, 7, null],
+  ['a later node with further fields', `${identity}0905332e302e30ffff`, 9, null],
 ] as const) {
-  test(`${name} means feature level ${level}`, async () => {
-    const [near, far] = memoryFramePorts({ defer: setImmediate });
-    let served = 0;
-    const serve = async () => (++served === 1 ? undefined : Buffer.from('7'));
-    const deps = { timers, serve, ended: () => undefined };
-    new Answerer(far, greeting === undefined ? deps : { ...deps, greeting });
-    const loop = { timers, keepAlive: keepProcessAlive };
-    const node = new RemoteNode({ ...loop, number: 3, connect: () => near, lost: () => undefined });
-    assert.is(node.caller().peer, null);
-    await node.takeSnapshot();
-    assert.equal(node.caller().peer, { level, version });
-    const refusal = await node.wallClock().catch(codeOf);
-    assert.is(refusal, level === 0 ? 'THEMIS_CALL_UNKNOWN' : 7);
-    assert.is(served, level === 0 ? 1 : 2, 'a call that the node lacks is not sent');
-    node.close();
+  test(`${name} is ${refusal === null ? 'accepted' : 'refused'}`, () => {
+    const greet = () => greetedNode('a:1', helloWith(greeting), levelOfCluster);
+    if (refusal === null) return assert.equal(greet(), { clusterId: 'c0ffee', node: 3 });
+    assert.throws(greet, refusal);
+    assert.throws(greet, (error: unknown) => codeOf(error) === 'THEMIS_UPGRADE_NEEDED');
   });
 }
 
-test('the greeting begins with the bytes that feature level 1 reads', () => {
-  assert.ok(identity.equals(current.subarray(0, identity.length)));
+test('the process of a store is refused if it names no feature level', () => {
+  const greeting = { version: '0.5.0', process: 1, isCommand: false, ageMs: 0, storeId: null };
+  assert.throws(() => requireUpgradedOwner(greeting), /upgrade them together/);
+  requireUpgradedOwner({ ...greeting, featureLevel: 7 });
 });
 
 test('a malformed answer fails its call with the connection', async () => {

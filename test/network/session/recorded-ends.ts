@@ -2,14 +2,12 @@
  * Both ends of a session over stubs with fixed answers, and a record of the messages between them
  * and of the calls that reach the stubs.
  */
-import { RefusedCalls } from '../../../src/network/frames/index.js';
 import { headBytes, kinds } from '../../../src/network/frames/message.js';
 import { noGuard, ServedNode, serveStore } from '../../../src/network/session/index.js';
 import type { Attempt, OnVersion } from '../../../src/protocols/transaction/index.js';
 import { bufferOf, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type FramePort,
-  keepProcessAlive,
   memoryFramePorts,
   nodeClock,
   nodeTimers,
@@ -59,8 +57,6 @@ export function shown(value: unknown): string {
 }
 
 export class Recorder {
-  /** Methods that the other end refuses, as an earlier release does. */
-  readonly lacked = new Set<number>();
   /** The methods of all calls so far. */
   readonly methods = new Set<number>();
   /** By the number of the call: its line, and that of its answer. */
@@ -92,14 +88,9 @@ export class Recorder {
     const [near, far] = memoryFramePorts({ defer: setImmediate });
     const call = near.send.bind(near);
     const answer = far.send.bind(far);
-    const refused = new RefusedCalls((body) => {
-      return this.lacked.has(body.u8()) ? new ThemisError('THEMIS_CALL_UNKNOWN', 'No.') : null;
-    });
     near.send = (frame) => {
-      const { passed, failures } = refused.split(bufferOf(frame));
-      if (failures.length > 0) answer(failures);
-      this.#record(bufferOf(passed));
-      return call(passed);
+      this.#record(bufferOf(frame));
+      return call(frame);
     };
     far.send = (frame) => {
       this.#record(bufferOf(frame));
@@ -195,7 +186,6 @@ function commits(recorder: Recorder): never {
   return recorder.stub('commits', {
     ...Object.fromEntries(silent.map((name) => [name, gives()])),
     track: async ({ keys }: { keys: Buffer[] }) => ({ ...head, values: await read(keys) }),
-    read,
     takeTurn: gives(6),
     areCommitted: flags,
     areStaged: flags,
@@ -228,7 +218,6 @@ function shard(recorder: Recorder): never {
     confirm: gives(300),
     openRange,
     getStale: () => b('..1 record'),
-    promised: gives({ incarnation: 2, ballot: 3 }),
     promiseNow: () => ({ incarnation: 2, boot: 7, ballot: 3 }),
     readKeys: gives({ ...claim, values: [b('value'), undefined, b('')] }),
     readKey: async ({ isEntry, confirms }: KeyRequest) => ({
@@ -243,7 +232,6 @@ function shard(recorder: Recorder): never {
       committed: 301,
       outcome: commandOutcomes[sequence - 1],
     }),
-    expiringIncrement: gives({ committed: 301, outcome: { kind: 'written', result: -3 } }),
     hold: gives(300),
     release: ignores,
     pause: async () => recorder.stub('paused', paused),
@@ -325,7 +313,6 @@ export function stubbedNode(recorder: Recorder): (port: FramePort) => void {
   };
   const node = new ServedNode({
     timers,
-    keepAlive: keepProcessAlive,
     clock: { ...nodeClock(), wallMs: () => 1_700_000_000_000 },
     identity: () => ({ clusterId: 'c0ffee', node: 1 }),
     serviceOf: (group) => (group === 9 ? undefined : service),

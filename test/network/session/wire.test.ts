@@ -1,12 +1,13 @@
 /**
  * The bytes of every call and answer, which released builds rely on. wire.txt has for each step the
  * calls (`>` method, arguments), their answers (`<`), the calls that reach the stubs behind the
- * other end, and the result (`=`). `--rewrite` writes it anew: lines may be added, never changed.
+ * other end, and the result (`=`). `--rewrite` writes it anew: the bytes of a call never change.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Caller } from '../../../src/network/frames/index.js';
+import { atShard, proxyOf } from '../../../src/network/session/calls/binding.js';
 import { methods } from '../../../src/network/session/calls/table.js';
 import {
   askNodes,
@@ -17,7 +18,6 @@ import {
   RemoteStore,
 } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
-import { RemoteCursor } from '../../../src/network/session/remote-cursor.js';
 import { sessionTransaction } from '../../../src/network/session/remote-reads.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
@@ -28,7 +28,6 @@ import {
   type StoreCursor,
 } from '../../../src/storage/state/index.js';
 import type { OpenedRanges } from '../../../src/store/contract/index.js';
-import { ListCursor } from '../../../src/store/scans/index.js';
 import type { ChangeFeed } from '../../../src/store/watch/index.js';
 import { StreamSource } from '../../../src/store/writes/index.js';
 import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.js';
@@ -42,6 +41,11 @@ const connect = () => recorder.connect(serveNode);
 const node = new RemoteNode({ ...loop, number: 1, connect, lost: () => undefined });
 const shard = new RemoteShard(node, 130);
 const { commits, coordinator, moves, values } = shard;
+/** The calls that only the previous release sends. */
+const earlier = proxyOf(
+  'earlierCommits',
+  atShard(async (work) => work(node.caller()), 130),
+);
 const caller = new Caller(recorder.connect(stubbedStore(recorder)), loop);
 const store = new RemoteStore(new DirectLink(caller));
 const policy = { clock: nodeClock(), timers } as never;
@@ -94,17 +98,6 @@ async function follow(feed: ChangeFeed): Promise<unknown> {
   return [first, second];
 }
 
-function openRange(count: number): Promise<unknown> {
-  const request = {
-    range,
-    count,
-    isOnlyShard: true,
-    since: count > 0 ? point : null,
-    confirms: false,
-  };
-  return shard.openRange(request).then(scanned);
-}
-
 /** The answer with the entries of its cursor. `moveSteps` records `mustMove`. */
 async function scanned({ mustMove: _, ...one }: Pick<OpenedRanges, 'cursor' | 'mustMove'>) {
   return { ...one, cursor: await scan(one.cursor) };
@@ -114,19 +107,9 @@ function shardsOf(shards: readonly number[], confirms: boolean) {
   return shards.map((one) => ({ shard: one, since: point, confirms }));
 }
 
-/** Opens ranges as a client of 0.4.0 does. */
-async function openEarlier(count: number, shards: readonly number[], promisesOf: number[]) {
-  const [connection, number] = [node.caller(), node.caller().newResource()];
-  const request = { range, count, leadsAll: false, shards: shardsOf(shards, true), promisesOf };
-  const { state, page, ...head } = await connection.call(methods.openRanges, 130, number, request);
-  const open = () => new RemoteCursor(connection, number, Promise.resolve()).from(page);
-  const cursor = state === 'open' ? open() : new ListCursor(page, range);
-  const mustMove = () => connection.call(methods.mustMove, number);
-  return { ...head, cursor: state === 'refused' ? null : cursor, mustMove };
-}
-
-function openRanges(count: number, shards: readonly number[]): Promise<unknown> {
-  return openEarlier(count, shards, [130, 9]).then(scanned);
+function openRanges(count: number, shards: readonly number[]): Promise<OpenedRanges> {
+  const request = { range, count, leadsAll: false, shards: shardsOf(shards, true), promisesOf: [] };
+  return shard.openRanges(request);
 }
 
 const shardSteps: Steps = {
@@ -149,9 +132,6 @@ const shardSteps: Steps = {
     paused.close();
     return paused;
   },
-  'refused range': () => openRange(0),
-  'open range': () => openRange(1),
-  'whole range': () => openRange(5),
   size: () => shard.space.approximateSize(b('a'), b('z')),
   compact: () => shard.space.compact(b('a'), b('z')),
   totals: () => shard.space.totals(),
@@ -161,10 +141,6 @@ const shardSteps: Steps = {
     return [feed.version, page, await feed.areGone(keys)];
   },
   follow: async () => follow(await shard.changes({})),
-  'follow by polling': async () => {
-    recorder.lacked.add(methods.nextChanges.number);
-    return follow(await shard.changes({})).finally(() => recorder.lacked.clear());
-  },
   history: () => shard.history(200, range),
   origin: () => shard.origin(),
   attach: () => Promise.all([shard.attachSession(null), shard.attachSession(200)]),
@@ -174,7 +150,7 @@ const shardSteps: Steps = {
   },
   mark: () => shard.mark(),
   confirm: () => shard.confirm(),
-  promised: () => shard.promised(),
+  promised: () => node.caller().call(methods.promised, 130),
   clear: () => Promise.all([shard.clear(300, range), shard.clear(300, keys)]),
   'unnamed values': () => Promise.all([shard.unnamedValues([1, 200]), shard.unnamedValues([1])]),
   'repair values': () => shard.repairValues('scrub', { after: 1, value: 2, stripes: 3 }),
@@ -186,19 +162,19 @@ const shardSteps: Steps = {
 
 const commitSteps: Steps = {
   track: () => commits.track({ keys, span, withVersions: true, keepMs: 2_000 }),
-  read: () => commits.read(keys),
   turn: async () => commits.leaveTurn((await commits.takeTurn({ keys: ['a'], spans: [] })) ?? 0),
-  check: () => Promise.all([commits.checkReads(tracked), commits.checkReads(untracked)]),
+  check: () => Promise.all([commits.checkReads(tracked), earlier.checkReads(untracked)]),
   prepare: () => commits.prepare('a', { ...part, home: 1 }),
   'prepare untracked': () => {
-    return commits.prepare('a', { reads: untracked, operations, ticket: null, home: null });
+    return earlier.prepare('a', { reads: untracked, operations, ticket: null, home: null });
   },
   decide: () => commits.decide('a', [2, 130]),
   stage: () => commits.stage('a', 1, [2, 130]),
   forget: () => commits.forget('a'),
-  committed: () => Promise.all([commits.areCommitted(['a']), commits.areCommitted(['a', 'b'])]),
-  staged: () => Promise.all([commits.areStaged(['b']), commits.areStaged(['a', 'b'])]),
-  finish: () => Promise.all([['a'], ['a', 'b']].map((names) => commits.finishAll(names.map(end)))),
+  committed: () => Promise.all([earlier.areCommitted(['a']), commits.areCommitted(['a', 'b'])]),
+  staged: () => Promise.all([earlier.areStaged(['b']), commits.areStaged(['a', 'b'])]),
+  finish: () =>
+    Promise.all([earlier.finishAll([end('a')]), commits.finishAll(['a', 'b'].map(end))]),
   vote: () => commits.ask('a', { kind: 'attempt', number: 2, verdict: 'commit' }),
   parts: () => commits.parts({ id: 'a' } as never),
   resolve: () => commits.resolve('a'),
@@ -311,11 +287,11 @@ const storeSteps: Steps = {
 };
 
 const rangesSteps: Steps = {
-  'refused ranges': () => openRanges(0, [130]),
-  'open ranges': () => openRanges(1, [130]),
-  'whole ranges': () => openRanges(5, [130]),
-  'ranges of a missing shard': () => openRanges(5, [130, 9]),
-  'ranges of one shard twice': () => openRanges(5, [130, 130]),
+  'refused ranges': () => openRanges(0, [130]).then(scanned),
+  'open ranges': () => openRanges(1, [130]).then(scanned),
+  'whole ranges': () => openRanges(5, [130]).then(scanned),
+  'ranges of a missing shard': () => openRanges(5, [130, 9]).then(scanned),
+  'ranges of one shard twice': () => openRanges(5, [130, 130]).then(scanned),
 };
 
 const held = { spans: [span], expiresMs: 7 };
@@ -336,10 +312,6 @@ const expirySteps: Steps = {
     return coordinator.commit({ name: 'd', protocol: 'two-phase', parts, deadlines });
   },
   outlast: () => commits.outlast(held),
-  'outlast at an earlier node': () => {
-    recorder.lacked.add(methods.outlastExpiries.number);
-    return commits.outlast(held).finally(() => recorder.lacked.clear());
-  },
 };
 
 const versionSteps: Steps = {
@@ -363,8 +335,8 @@ const moveSteps: Steps = {
     return cut.mustMove?.().finally(() => cut.release());
   },
   'must a cursor move': async () => {
-    const opened = await openEarlier(1, [130], []);
-    return opened.mustMove().finally(() => opened.cursor?.close());
+    const opened = await openRanges(1, [130]);
+    return opened.mustMove?.().finally(() => opened.cursor?.close());
   },
 };
 
@@ -377,10 +349,6 @@ async function count(): Promise<unknown> {
 
 const countSteps: Steps = {
   'count at the node': count,
-  'count beside a node of 0.3.0': () => {
-    recorder.lacked.add(methods.skipEntries.number);
-    return count();
-  },
 };
 
 const join = { prefix: b('r'), pointerAt: 1, stampAt: 2 };
@@ -390,7 +358,7 @@ const joinSteps: Steps = {
     const shards = shardsOf([130], true);
     const ranges = { range, count: 5, leadsAll: false, shards, promisesOf: [130] };
     const joined = [b('1'), b('changed')].map((value) => {
-      return node.caller().call(methods.joinRanges, 130, {
+      return node.caller().call(methods.joinShards, 130, {
         ranges,
         join,
         recordsMax: 3,
@@ -475,11 +443,12 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     'the key of a value': () => node.keyOfValue(b('manifest')),
     'an expiring increment': () => {
       const number = { session: 200, sequence: 5, name: 'a' };
-      return shard.expiringIncrement(number, { key: b('n'), by: -3, expiresMs: 5_000 });
+      const increment = { key: b('n'), by: -3, expiresMs: 5_000, addsExpiry: true };
+      return shard.command(number, { kind: 'increment', ...increment });
     },
     'an expiring increment at the owner': () => {
       const receipt = { type: 'del', key: b('receipt') } as const;
-      return caller.call(methods.expiringIncrementAtOwner, b('count'), 5_000, [receipt], -3);
+      return caller.call(methods.incrementAtOwner, b('count'), 5_000, [receipt], true, -3);
     },
   };
   const release = keepProcessAlive();

@@ -1,10 +1,12 @@
 /** Replicas against the best spread over zones. A failure prints its seed and its layout. */
+
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { upkeepOf } from '../../../src/cluster/member/directory/directory-upkeep.js';
 import { foundedTopology } from '../../../src/cluster/member/directory/founding.js';
 import {
+  featureLevel,
   foundingTopology,
   type NodeRecord,
   newShard,
@@ -70,13 +72,13 @@ test('after the founding, changes of nodes and splits, no zone has more than it 
   });
 });
 
-/** The cluster that node 1 founds. `featureLevel` is that of the last node. */
-function founded(layout: string, replicas?: number, featureLevel = 2): Topology {
+/** The cluster that node 1 founds. */
+function founded(layout: string, replicas?: number): Topology {
   const peers = [...layout].map((_, at) => `n${at + 1}`);
   const plan = { peers, shards: 4 };
   const answers = peers.slice(1).map((address, at) => {
     const isLast = at === peers.length - 2;
-    const own = isLast ? { featureLevel, plan: { ...plan, replicas } } : { featureLevel: 2, plan };
+    const own = { featureLevel, plan: isLast ? { ...plan, replicas } : plan };
     const rest = { membership: null, heard: [], led: [], fragments: 0 };
     return [address, { address, zone: layout.charAt(at + 1), ...own, ...rest }] as const;
   });
@@ -98,9 +100,9 @@ test('a new cluster has the best spread before any replica has moved', () => {
   fc.assert(property, { examples: [['aaabbbccc']] });
 });
 
-test('in one zone, or beside an earlier release, the founding is that of every release', () => {
+test('in one zone, the founding ignores zones', () => {
   const plain = foundingTopology(['n1', 'n2', 'n3', 'n4'], 4);
-  assert.equal([founded('aaaa'), founded('aabc', undefined, 0)], [plain, plain]);
+  assert.equal(founded('aaaa'), plain);
 });
 
 test('the nodes of a zone share its replicas evenly', () => {

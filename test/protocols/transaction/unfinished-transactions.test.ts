@@ -2,9 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Answerer, Caller } from '../../../src/network/frames/index.js';
-import { atShard, serviceHandlers } from '../../../src/network/session/calls/binding.js';
-import { methods } from '../../../src/network/session/calls/table.js';
-import { remoteCommits } from '../../../src/network/session/legacy/commits.js';
+import { atShard, proxyOf, serviceHandlers } from '../../../src/network/session/calls/binding.js';
 import {
   type CommandOperation,
   defineTransactionMetrics,
@@ -123,7 +121,6 @@ function commitsOf(participant: Participant): ShardCommits {
   };
   return {
     track: refuse,
-    read: refuse,
     takeTurn: refuse,
     leaveTurn: refuse,
     checkReads: refuse,
@@ -349,51 +346,42 @@ test('many that were left under three-phase commit take few writes, too', async 
   assert.ok(shards.locks.every((locks) => locks.isEmpty));
 });
 
-/** Calls to shards over a connection; `knows` tells which calls the other end has. */
-function connected(shards: Shards, knows = (_method: number) => true) {
+/** Calls to shards over a connection. */
+function connected(shards: Shards) {
   const timers = nodeTimers();
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   const find = (shard: number) => commitsOf(must(shards.participants[shard], 'it exists'));
-  const handlers = {
-    ...serviceHandlers('commits', find),
-    ...serviceHandlers('earlierCommits', find),
-  };
+  const handlers = serviceHandlers('commits', find);
   new Answerer(far, {
     timers,
-    serve: (method, body) => {
-      if (!knows(method)) throw new ThemisError('THEMIS_CALL_UNKNOWN', `No call ${method}.`);
-      return must(handlers[method], 'there is such a call')(body);
-    },
+    serve: (method, body) => must(handlers[method], 'there is such a call')(body),
     ended: () => undefined,
   });
   const caller = new Caller(near, { timers, keepAlive: () => () => undefined });
-  const commitsAt = (shard: number) => remoteCommits(atShard(async (work) => work(caller), shard));
+  const commitsAt = (shard: number) =>
+    proxyOf(
+      'commits',
+      atShard(async (work) => work(caller), shard),
+    );
   return { caller, commitsAt };
 }
 
-for (const isOld of [false, true]) {
-  test(`several end at a node that ${isOld ? 'ends one at a time' : 'ends many'}`, async () => {
-    const shards = new Shards(1);
-    const [home] = shards.participants;
-    const calls: number[] = [];
-    const { caller, commitsAt } = connected(shards, (method) => {
-      calls.push(method);
-      return !isOld || method < methods.readForCommit.number;
-    });
-    for (const name of ['a', 'b', 'c']) {
-      const own = { writes: [name], reads: { keys: [], spans: [] } };
-      home?.lock(name, { keys: own, operations });
-    }
-    await home?.decide('b', [1], unchecked);
-    const commits = commitsAt(0);
-    assert.equal(await commits.areCommitted(['a', 'b', 'c', 'd']), [false, true, false, false]);
-    assert.equal(await commits.areStaged(['a', 'b']), [false, false]);
-    await commits.finishAll(['a', 'b'].map((transaction) => ({ transaction, isCommitted: true })));
-    assert.is(shards.values, 1);
-    assert.is(calls.length, isOld ? 3 + 4 + 2 + 2 : 3);
-    caller.close();
-  });
-}
+test('several transactions end in one call', async () => {
+  const shards = new Shards(1);
+  const [home] = shards.participants;
+  const { caller, commitsAt } = connected(shards);
+  for (const name of ['a', 'b', 'c']) {
+    const own = { writes: [name], reads: { keys: [], spans: [] } };
+    home?.lock(name, { keys: own, operations });
+  }
+  await home?.decide('b', [1], unchecked);
+  const commits = commitsAt(0);
+  assert.equal(await commits.areCommitted(['a', 'b', 'c', 'd']), [false, true, false, false]);
+  assert.equal(await commits.areStaged(['a', 'b']), [false, false]);
+  await commits.finishAll(['a', 'b'].map((transaction) => ({ transaction, isCommitted: true })));
+  assert.is(shards.values, 1);
+  caller.close();
+});
 
 test('a connection gives the same answers', async () => {
   const shards = new Shards(2);

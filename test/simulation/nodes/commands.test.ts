@@ -1,9 +1,8 @@
 /** Conditional writes and increments that leaders check, through lost answers and failovers. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { RemoteShard } from '../../../src/network/session/index.js';
 import { CallCheck } from '../../../src/network/session/session-guard.js';
-import { codeOf, KiB, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { ShardService } from '../../../src/store/contract/index.js';
 import { testProbes } from '../probe-table.js';
@@ -237,7 +236,7 @@ test('a deposed leader refuses no write for a value that its successor has delet
     let isDeleted = false;
     writer.del('key').then(() => (isDeleted = true), cluster.run.fail);
     while (cluster.nowMs < resumesMs - 100) {
-      service.promised().catch(cluster.run.fail);
+      service.witness?.([]).catch(cluster.run.fail);
       cluster.pass(100);
     }
     cluster.pass(Math.max(0, resumesMs - cluster.nowMs - 10));
@@ -279,37 +278,13 @@ test('a command waits for the lock of a prepared transaction, and then sees its 
     assert.deepEqual(cluster.wait(calls), [11, 'THEMIS_VERSION_CONFLICT']);
   }));
 
-test('a leader without commands gets transactions, and reports the outcome of a lost command', () =>
+test('a counter gets its TTL by one call', () =>
   withOneShard((cluster) => {
     const { db } = cluster;
     cluster.wait(db.increment('count'));
-    const lacking = () => Promise.reject(new ThemisError('THEMIS_CALL_UNKNOWN', 'It is earlier.'));
-    const lost: Promise<number>[] = [];
-    faults['the leader dies after the commit']?.(cluster, () => lost.push(db.increment('count')));
-    for (const service of must(cluster.client.store?.leaders[0], 'there is a shard').services) {
-      assert.ok(service instanceof RemoteShard);
-      Object.assign(service, { openCommands: lacking, command: lacking });
-    }
-    assert.deepEqual(cluster.wait(Promise.all(lost)), [2]);
-    assert.equal(cluster.wait(db.increment('count')), 3);
-    assert.equal(cluster.wait(outcomeOf(db.put('count', '', ifAbsent))), 'THEMIS_VERSION_CONFLICT');
-  }));
-
-test('a counter gets its TTL by one call, or by a transaction at a leader without that call', () =>
-  withOneShard((cluster) => {
-    const { db } = cluster;
-    const keys = ['current', 'earlier'];
-    cluster.wait(Promise.all(keys.map((key) => db.increment(key))));
-    const expire = (key: string) => db.increment(key, 1, { ttlMs: 60_000 });
-    assert.equal(
-      callsOf(cluster, () => expire('current')),
-      1,
-    );
-    const lacking = () => Promise.reject(new ThemisError('THEMIS_CALL_UNKNOWN', 'It is earlier.'));
-    Object.assign(leaderService(cluster), { expiringIncrement: lacking });
-    assert.equal(cluster.wait(expire('earlier')), 2);
-    assert.equal(cluster.wait(db.increment('earlier')), 3);
-    for (const key of keys) assert.ok(cluster.wait(db.getEntry(key))?.expiresMs, key);
+    const calls = callsOf(cluster, () => db.increment('count', 1, { ttlMs: 60_000 }));
+    assert.equal(calls, 1);
+    assert.ok(cluster.wait(db.getEntry('count'))?.expiresMs);
   }));
 
 test('a signal aborts a command until it is sent', () =>

@@ -69,7 +69,7 @@ function readAtDeposed<T>(
   const { services } = must(cluster.client.store?.leaders[0], 'there is a shard');
   const written = write();
   while (cluster.nowMs < resumesMs - 100) {
-    for (const service of services) service.promised().catch(cluster.run.fail);
+    for (const service of services) service.witness?.([]).catch(cluster.run.fail);
     cluster.pass(100);
   }
   cluster.wait(written);

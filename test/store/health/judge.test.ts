@@ -30,6 +30,7 @@ function healthOf(count: number, changes: Changes = {}, placed?: number[], votin
     const groups = (voters.includes(node) || replica ? [0, 1] : []).map((group) => ({
       ...{ group, voters, leader: 1, incarnation: 1, commit: 500, applied: 500, isCaughtUp: true },
       role: node === 1 ? ('leader' as const) : ('follower' as const),
+      isServing: node === 1,
       ...replica,
     }));
     return { ...record, report: { kernel: '', findings: [], hears: all, groups, ...change } };
@@ -65,16 +66,16 @@ const gives: Change = {
 
 type Row = [ReturnType<typeof judge>, verdict: string, mayFail: number, mayStop: number[], RegExp];
 
-test('each node has the name of its release, also where two releases share a version', () => {
+test('each node has the name of its release', () => {
   const health = healthOf(5, {
-    1: { version: '0.2.0', phase: 'ready' },
-    2: { version: '0.1.0', phase: 'ready' },
-    // `themis cluster status` adds the version that the report of node 4 lacks.
-    3: { version: '0.1.0' },
+    1: { version: '0.5.0' },
+    2: { version: '0.6.0' },
+    3: { version: '0.6.0' },
+    4: { version: '0.5.0' },
     5: null,
   });
   const releases = health.nodes.map(({ release }) => release);
-  assert.equal(releases, ['0.2.0', '0.1.0c', '0.1.0b', '0.1.0b', undefined]);
+  assert.equal(releases, ['0.5.0', '0.6.0', '0.6.0', '0.5.0', undefined]);
   const streams = { stdout: new Capture(80), stderr: new Capture(80), env: {} };
   const text = clusterText(health, createTerminal(streams, false));
   assert.equal(text.match(/(?<= )0\.\d\.0\w?/g), releases.slice(0, 4));
@@ -104,14 +105,14 @@ test('a replica that is behind on a full disk does not make its shard writable',
   assert.ok(groups.every(({ isReadable, isWritable }) => isReadable && !isWritable));
 });
 
-test('problems are joined by their kind, whatever their words, also with those of 0.2.0', () => {
+test('problems are joined by their kind, whatever their words', () => {
   const shared = (node: number, problem: string) =>
     ({ kind: 'shared', nodes: [node], problem }) as const;
   const own = (node: number) => ({ kind: 'sentence', text: `Node ${node}: A fault.` }) as const;
   const { causes, findings } = healthOf(3, {
     1: { problems: [own(1), shared(1, 'its archive fails.'), shared(1, 'Fenced.')] },
     2: { problems: [own(2), shared(2, 'its archive fails.'), shared(2, 'its archive fails.')] },
-    3: { findings: ['Node 3: Fenced.'] },
+    3: { problems: [shared(3, 'Fenced.')] },
   });
   const joined = ['Nodes 1 and 2: its archive fails.', 'Nodes 1 and 3: Fenced.'];
   assert.equal(causes.slice(0, 3), ['Node 1: A fault.', ...joined]);
@@ -119,16 +120,6 @@ test('problems are joined by their kind, whatever their words, also with those o
     ...['Node 1: A fault.', 'Node 1: its archive fails.', 'Node 1: Fenced.'],
     ...['Node 2: A fault.', 'Node 2: its archive fails.', 'Node 3: Fenced.'],
   ]);
-});
-
-test('a finding that nodes of 0.2.0 share is one part of the sentence', () => {
-  const fenced = (node: number) => `Node ${node}: The archive is fenced.`;
-  const findings = (node: number, ...others: string[]) => ({ findings: [fenced(node), ...others] });
-  const health = healthOf(3, { 1: findings(1), 2: findings(2), 3: findings(3, 'Node 3: Other.') });
-  assert.match(health.sentence, /^Nodes 1, 2 and 3: The archive is fenced\. Node 3: Other\. All/);
-  assert.is(health.findings.length, 4);
-  assert.equal(health.causes, ['Nodes 1, 2 and 3: The archive is fenced.', 'Node 3: Other.']);
-  assert.is(health.summary, health.sentence.replace(' Node 3: Other.', ''));
 });
 
 const rows: Row[] = [
@@ -282,7 +273,6 @@ test('a replica that has the whole log shows the step of its restore, and no ent
       { restore: { step: 'replaying' }, applied: 7 },
       'Node 3 catches up in shard 1: 7 of 500 entries.',
     ],
-    // A node of 0.4.0 names no step.
     [{}, `${subject}.`],
     [{ restore: { step: 'asking', peers: [] }, hasLostKeys: true }, undefined],
   ];
@@ -445,7 +435,11 @@ test('lag is measured in time: a replica that follows a busy leader has caught u
 test('the tables fit 80 columns, and a finding stays text', () => {
   const streams = { stdout: new Capture(80), stderr: new Capture(80), env: {} };
   const leaves = { state: 'DRAINING' } as const;
-  const health = healthOf(5, { 2: null, 3: { findings: ['\x1b[2J'] }, 4: leaves });
+  const health = healthOf(5, {
+    2: null,
+    3: { problems: [{ kind: 'sentence', text: '\x1b[2J' }] },
+    4: leaves,
+  });
   const [first = '', ...lines] = clusterText(health, createTerminal(streams, false)).split('\n');
   assert.match(first, '\\x1b[2J');
   for (const line of lines) assert.ok(line.length <= 80, line);

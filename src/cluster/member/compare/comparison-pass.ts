@@ -7,7 +7,6 @@
  *
  * Each step has a mark of its own, so no snapshot of LevelDB lives long, and a pass can be resumed.
  */
-import { lacksComparisons } from '../../../network/session/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type Timers } from '../../../runtime/io/index.js';
@@ -30,8 +29,6 @@ export interface ComparedGroup {
   /** Returns the mark's index. Throws once the leader or the voters have changed. */
   mark(id: number): Promise<number>;
 }
-
-export const earlierRelease = 'Its version of Themis cannot compare replicas; upgrade it.';
 
 type Disagreement = Pick<ReplicaDifference, 'cause' | 'nodes'>;
 
@@ -150,9 +147,7 @@ export class ComparisonPass {
       await work(node);
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      // A node of an earlier release will not learn the call, so it gets no further attempt.
-      if (lacksComparisons(error)) this.#uncompared.set(node, earlierRelease);
-      else failures.set(node, error.message);
+      failures.set(node, error.message);
     }
   }
 

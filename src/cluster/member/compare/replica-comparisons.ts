@@ -2,7 +2,6 @@
  * Compares the replicas of the groups that this node leads: daily, and on demand. The progress of
  * each group is a record in the store, so that it outlives restarts and changes of the leader.
  */
-import { lacksComparisons } from '../../../network/session/index.js';
 import { votersOf } from '../../../protocols/consensus/index.js';
 import { type BackgroundPass, RateLimit } from '../../../runtime/background/index.js';
 import { harmless, isThemisError, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
@@ -23,7 +22,7 @@ import {
 } from '../../../store/health/index.js';
 import { Duty, type NodeContext } from '../directory/node-context.js';
 import type { NodePeers } from '../peers/node-peers.js';
-import { type ComparedGroup, ComparisonPass, earlierRelease } from './comparison-pass.js';
+import { type ComparedGroup, ComparisonPass } from './comparison-pass.js';
 
 /** The record of a group's newest pass. */
 interface PassProgress {
@@ -114,8 +113,7 @@ export class ReplicaComparisons {
         } catch (error) {
           if (!isThemisError(error)) throw error;
           const isFollower = error.code === 'THEMIS_NOT_LEADER';
-          const why = lacksComparisons(error) ? earlierRelease : error.message;
-          uncompared.set(node, isFollower ? 'No leader ran the comparison.' : why);
+          uncompared.set(node, isFollower ? 'No leader ran the comparison.' : error.message);
         }
       }
       await pause(environment.timers, limits.comparisonRetryMs);

@@ -4,8 +4,9 @@ import {
   beginMove,
   type ClusterChange,
   type ClusterDirectory,
+  checkLevel,
+  clusterLevel,
   foundingTopology,
-  honoursReplicas,
   type Introduction,
   inState,
   isPlacedFounding,
@@ -16,6 +17,7 @@ import {
   type NodeMembership,
   type NodeRecord,
   newShard,
+  raisedLevel,
   replicasWantedIn,
   type ShardRecord,
   type Topology,
@@ -68,14 +70,17 @@ export class DirectoryLeader {
     const lost = this.#lostNodes(introductions);
     await directory.update((known) => {
       const founding = () => foundingOf(this.#node.record.membership);
-      if (known.slots === null) return founding();
+      // An embedded cluster has its number of replicas in the membership, and one release.
+      const { replicas } = this.#node.record.membership;
+      const raised = (of: Topology) =>
+        replicas === undefined ? raisedLevel(of, introductions) : {};
+      if (known.slots === null) return { ...founding(), ...raised(founding()) };
       // Embedded clusters of format 1 have no record of the metadata shard.
       const lacksOwn = known.shards.every(({ shard }) => shard !== 0);
       if (lacksOwn) return { shards: founding().shards.slice(0, 1) };
-      // An embedded cluster has its number of replicas in the membership, not in the directory.
-      const { replicas } = this.#node.record.membership;
       const wanted = replicas === undefined ? known : { ...known, replicasWanted: replicas };
-      return upkeepOf(wanted, { introductions, lost, reached: this.#node.gossip.reached });
+      const { reached } = this.#node.gossip;
+      return { ...upkeepOf(wanted, { introductions, lost, reached }), ...raised(known) };
     });
     return this.#storeCopy(directory);
   }
@@ -85,9 +90,7 @@ export class DirectoryLeader {
     const directory = await this.#requireLead();
     let name = { node: 0, incarnation: 0 };
     await directory.update((known) => {
-      if (known.replicasWanted !== undefined && !honoursReplicas(request)) {
-        throw invalid('This cluster has or had five replicas, so its nodes need release 0.2.0.');
-      }
+      checkLevel(request.address, request.featureLevel, clusterLevel(known));
       const record = this.#nextName(known, request);
       name = record;
       return { nodes: [record] };
@@ -101,8 +104,7 @@ export class DirectoryLeader {
   change(change: Exclude<ClusterChange, NodeFenceRequest>): Promise<void> {
     return this.write((known) => {
       if (change.kind === 'replicas') return this.#withReplicas(known, change.replicas);
-      // A release without splits would accept writes to slots that its shard no longer owns.
-      if (change.kind === 'split') this.#requireAll(known, 'a split', splitsShards);
+      if (change.kind === 'split') this.#requireAllUp(known);
       return changeOf(known, change);
     });
   }
@@ -121,22 +123,17 @@ export class DirectoryLeader {
 
   #withReplicas(known: Topology, replicas: number): TopologyUpdate {
     if (!isReplicaCount(replicas)) throw invalid(`A shard has 3 or 5 replicas, not ${replicas}.`);
-    if (replicas === replicasWantedIn(known)) return {};
-    // From then on no earlier release can join or start, so later changes need only a majority.
-    const isFirst = known.replicasWanted === undefined;
-    if (isFirst) this.#requireAll(known, 'the first change of the replicas', honoursReplicas);
-    return { replicasWanted: replicas };
+    return replicas === replicasWantedIn(known) ? {} : { replicasWanted: replicas };
   }
 
-  /** Throws THEMIS_UNAVAILABLE unless every node answers, and its release is able. */
-  #requireAll({ nodes }: Topology, what: string, isAble: (node: Introduction) => boolean): void {
-    const answers = this.#node.introductions().filter(isAble);
-    const able = answers.flatMap(({ membership }) => membership?.self.node ?? []);
-    const others = nodes.filter(({ node, state }) => state !== 'LEFT' && !able.includes(node));
+  /** Throws THEMIS_UNAVAILABLE unless every node answers. */
+  #requireAllUp({ nodes }: Topology): void {
+    const up = this.#node.introductions().map(({ membership }) => membership?.self.node);
+    const others = nodes.filter(({ node, state }) => state !== 'LEFT' && !up.includes(node));
     if (others.length === 0) return;
     const names = others.map(({ node }) => node).join(', ');
     const message =
-      `Node ${names} does not answer, or runs an earlier release; ${what} needs all nodes. ` +
+      `Node ${names} does not answer; a split needs all nodes. ` +
       'Replace one that is gone for good, or add a node and let it leave.';
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
@@ -239,10 +236,6 @@ function foundingOf(own: NodeMembership): Topology {
   }
   const addresses = nodes.map(({ address }) => address);
   return foundingTopology(addresses, groups - 1, replicas);
-}
-
-function splitsShards(node: Introduction): boolean {
-  return node.splitsShards === true;
 }
 
 function changeOf(

@@ -3,7 +3,6 @@
 import {
   type FoundingPlan,
   foundingTopology,
-  honoursReplicas,
   type Introduction,
   placedFounding,
   type Topology,
@@ -24,10 +23,7 @@ export function foundedReplicas(
   return replicas ?? given[0] ?? limits.replicasDefault;
 }
 
-/**
- * `zone` is that of the first node. Beside an earlier release the cluster is founded as if in one
- * zone, and its replicas move afterwards.
- */
+/** `zone` is that of the first node. */
 export function foundedTopology(
   plan: FoundingPlan,
   zone: string,
@@ -42,6 +38,5 @@ export function foundedTopology(
     return placedFounding({ ...plain, nodes, replicasWanted });
   }
   const hasZones = nodes.some((one) => one.zone !== zone);
-  const others = plan.peers.flatMap((peer) => answers.get(peer) ?? []);
-  return hasZones && others.every(honoursReplicas) ? placedFounding({ ...plain, nodes }) : plain;
+  return hasZones ? placedFounding({ ...plain, nodes }) : plain;
 }

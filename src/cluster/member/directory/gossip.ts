@@ -3,19 +3,18 @@
  * directory and each node's newest start.
  */
 
-import { type Introduction, isTakingPart } from '../../../protocols/metadata/index.js';
+import { checkLevel, type Introduction, isTakingPart } from '../../../protocols/metadata/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
 import type { NodeLinks } from '../node-links.js';
-
-const levelOfTableCopies = 3;
-const levelOfCompression = 4;
-const levelOfRangeRepair = 5;
 
 export interface GossipDeps {
   readonly clock: Clock;
   readonly links: Pick<NodeLinks, 'callsOf' | 'refusalOf'>;
   readonly introduction: () => Introduction;
+  /** The cluster's feature level, as this node knows it. */
+  readonly level: () => number;
   /** Addresses of all other known nodes. */
   readonly addresses: () => readonly string[];
   /** Resolves when the introduction's new information is durable. */
@@ -32,13 +31,11 @@ export class Gossip {
   readonly fullNodes = new Set<number>();
   /** Full nodes whose log had space left only for elections. */
   readonly exhaustedNodes = new Set<number>();
-  /** Nodes that ran a release before 0.2.0 when they last answered. */
-  readonly earlierNodes = new Set<number>();
   /** Nodes that had the option `leadLast` when they last answered. */
   readonly leadingLast = new Set<number>();
   /** By node: `NodeVitals.fragmentLosses` of its last answer. */
   readonly fragmentLosses = new Map<number, number>();
-  /** By address: why the last query failed, if a certificate was refused. */
+  /** By address: why the last query failed, if a certificate or a release was refused. */
   readonly refusals = new Map<string, string>();
   /** Addresses that answered this node's last query. `answers` also includes incoming calls. */
   readonly reached = new Set<string>();
@@ -46,8 +43,6 @@ export class Gossip {
   changes = 0;
   readonly #deps: GossipDeps;
   readonly #answers = new Map<string, Introduction>();
-  /** By address: the feature level of the last answer, kept while the node is away. */
-  readonly #levels = new Map<string, number>();
   readonly #seenMs = new Map<string, number>();
   readonly #asking = new Map<string, Promise<void>>();
   #lastAsked: string | undefined;
@@ -62,25 +57,9 @@ export class Gossip {
     return this.#answers;
   }
 
-  /** Whether every node that answers can receive a replica as its tables. */
-  get copiesTables(): boolean {
-    return this.#allAnswerWith(levelOfTableCopies);
-  }
-
-  /** Whether every node that answers can give a range of its state. */
-  get givesRanges(): boolean {
-    return this.#allAnswerWith(levelOfRangeRepair);
-  }
-
-  #allAnswerWith(level: number): boolean {
-    return [...this.#answers.values()].every(({ featureLevel = 0 }) => featureLevel >= level);
-  }
-
-  /** Whether every node, also one that is away, is known to read compressed values and logs. */
-  get readsCompressed(): boolean {
-    return this.#deps
-      .addresses()
-      .every((one) => (this.#levels.get(one) ?? 0) >= levelOfCompression);
+  /** Throws THEMIS_UPGRADE_NEEDED for a node whose release cannot run in this cluster. */
+  admit({ address, featureLevel }: Introduction): void {
+    checkLevel(address, featureLevel, this.#deps.level());
   }
 
   /** Records an introduction; an unsolicited one counts as an answer. */
@@ -88,15 +67,12 @@ export class Gossip {
     const before = this.#answers.get(other.address);
     if (before === undefined || newsOf(before) !== newsOf(other)) this.changes++;
     this.#answers.set(other.address, other);
-    this.#levels.set(other.address, other.featureLevel ?? 0);
     this.refusals.delete(other.address);
     this.#seenMs.set(other.address, this.#deps.clock.monotonicMs());
     const { membership, vitals } = other;
     if (membership === null || !isTakingPart(other)) return;
     const { node } = membership.self;
     this.fragmentLosses.set(node, vitals?.fragmentLosses ?? 0);
-    if (other.load === undefined) this.earlierNodes.add(node);
-    else this.earlierNodes.delete(node);
     if (other.load?.leadsLast === true) this.leadingLast.add(node);
     else this.leadingLast.delete(node);
     if (vitals?.isDiskFull === true) this.fullNodes.add(node);
@@ -114,7 +90,7 @@ export class Gossip {
     isAwaited: (answer: Introduction | undefined) => boolean = () => false,
   ): Promise<void> {
     const addresses = this.#deps.addresses();
-    for (const known of [this.#answers, this.#levels, this.refusals, this.reached]) {
+    for (const known of [this.#answers, this.refusals, this.reached]) {
       for (const address of known.keys()) if (!addresses.includes(address)) known.delete(address);
     }
     const asked = addresses.length <= count ? addresses : this.#next(addresses, count);
@@ -157,6 +133,7 @@ export class Gossip {
     const { links, introduction, learn } = this.#deps;
     try {
       const answer = await links.callsOf(address).introduce(introduction());
+      this.admit(answer);
       this.refusals.delete(address);
       if (this.#isClosed) return;
       if (answer.address === address) this.reached.add(address);
@@ -164,7 +141,9 @@ export class Gossip {
       this.receive(answer);
     } catch (error) {
       this.reached.delete(address);
-      const refusal = links.refusalOf?.(address, error) ?? null;
+      const refusal = isThemisError(error, 'THEMIS_UPGRADE_NEEDED')
+        ? error.message
+        : (links.refusalOf?.(address, error) ?? null);
       if (refusal === null) this.refusals.delete(address);
       else this.refusals.set(address, refusal);
       // The health check `peers` reports unreachable nodes.

@@ -25,10 +25,8 @@
 
 import {
   type FoundingPlan,
-  honoursReplicas,
   type Introduction,
   isOlderStart,
-  isPlacedFounding,
   isPresent,
   type NodeMembership,
   type NodeStart,
@@ -36,7 +34,6 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { invalid, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { foundedReplicas } from './founding.js';
 import { nodesAt } from './known-nodes.js';
 
 export interface HandshakeState {
@@ -158,10 +155,7 @@ function firstStep(state: HandshakeState): HandshakeStep {
   if (ids.size > 1) return { kind: 'refuse', error: severalClusters(state) };
   const [from] = founded;
   if (from !== undefined) return differentSegments(state, [from]) ?? { kind: 'adopt', from };
-  const hasFive = foundedReplicas(plan, answers) > limits.replicasDefault;
-  if (plan.peers[0] === address) {
-    return (hasFive ? earlierRelease(state, plan.peers) : null) ?? { kind: 'found' };
-  }
+  if (plan.peers[0] === address) return { kind: 'found' };
   return { kind: 'wait', why: `${plan.peers[0]} has not made the cluster yet` };
 }
 
@@ -220,8 +214,6 @@ function foundingStep(
   if (membershipsIn(state.answers).some(({ clusterId }) => clusterId !== own.clusterId)) {
     return { kind: 'refuse', error: severalClusters(state) };
   }
-  const earlier = isPlacedFounding(own) ? earlierRelease(state, addresses) : null;
-  if (earlier !== null) return earlier;
   // This node is matched by number, because its address may have changed.
   const without = own.nodes.flatMap(({ node, address }) => {
     return node === own.self.node || state.answers.get(address)?.membership ? [] : address;
@@ -321,18 +313,6 @@ function settingsOf({ peers, shards, replicas }: FoundingPlan): ReadonlyMap<stri
   return settings;
 }
 
-/** A founder of an earlier release would write other initial members into the directory. */
-function earlierRelease(state: HandshakeState, founders: readonly string[]): HandshakeStep | null {
-  const earlier = [...state.answers.values()].find((answer) => {
-    return founders.includes(answer.address) && !honoursReplicas(answer);
-  });
-  if (earlier === undefined) return null;
-  const message =
-    `${earlier.address} runs a release before 0.2.0, which cannot create a cluster with five ` +
-    'replicas or by zones. Upgrade it.';
-  return { kind: 'refuse', error: invalid(message) };
-}
-
 /** All nodes need the same segment size: a leader accepts every command that fits its own log. */
 function differentSegments(
   { segmentBytes: given }: HandshakeState,
@@ -409,7 +389,7 @@ export function merged(own: NodeMembership, other: NodeMembership): NodeMembersh
   });
   if (isGivenUp) return own;
   if (other.revision <= own.revision) return starts === own.starts ? own : { ...own, starts };
-  const { revision, nodes, shards, slots, replicasWanted } = other;
+  const { revision, nodes, shards, slots, replicasWanted, level } = other;
   // A lone node stores its first peer before that peer learns of the cluster. So if the news
   // comes from a peer, this folder is an older copy. A lone node's handshake cannot detect that.
   const isCopy = own.nodes.length === 1 && nodes.length > 1;
@@ -417,7 +397,13 @@ export function merged(own: NodeMembership, other: NodeMembership): NodeMembersh
   // Gossip does not carry the state of a slot move, so the stored one is dropped as outdated.
   const { move: _, replicasWanted: __, ...kept } = own;
   const topology = { nodes, shards, slots, ...(replicasWanted && { replicasWanted }) };
-  return { ...kept, ...topology, starts: newestStarts(starts, fences), revision };
+  return {
+    ...kept,
+    ...topology,
+    ...(level && { level }),
+    starts: newestStarts(starts, fences),
+    revision,
+  };
 }
 
 /** Records each fence as a start with `fenceBoot`: every release stores and gossips starts. */

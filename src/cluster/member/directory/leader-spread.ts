@@ -42,9 +42,9 @@ export function leadsLast({ load }: Introduction): boolean {
   return load?.leadsLast === true;
 }
 
-/** The busy nodes, and those of an earlier release, which would spread the leaders again. */
+/** The busy nodes. */
 export function wantingApart(introductions: readonly Introduction[]): Set<number> {
-  const wanting = introductions.filter(({ load }) => load?.isBusy ?? true);
+  const wanting = introductions.filter(({ load }) => load?.isBusy);
   return new Set(wanting.flatMap(({ membership }) => membership?.self.node ?? []));
 }
 

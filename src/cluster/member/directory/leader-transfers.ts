@@ -97,12 +97,10 @@ export class LeaderTransfers {
   #plan(engine: NodeEngine): HandOver[] {
     const introductions = this.#node.introductions();
     const self = engine.node.self.node;
-    // Releases before 0.2.0 balance leaders to every node, which would hand them back for ever.
-    const isHonoured = introductions.every(({ load }) => load !== undefined);
     const isLast = this.leadsLast(self);
-    const back = isHonoured && isLast ? handBacksOf(engine, introductions) : [];
+    const back = isLast ? handBacksOf(engine, introductions) : [];
     if (back.length > 0) return back;
-    const peers = introductions.filter((one) => !isHonoured || leadsLast(one) === isLast);
+    const peers = introductions.filter((one) => leadsLast(one) === isLast);
     const nodes = peers.filter(canLead).flatMap(({ membership, led }) => {
       return membership === null ? [] : [{ node: membership.self.node, led }];
     });

@@ -259,7 +259,6 @@ export class NodeObserver {
     });
     this.#noteLeaders(groups);
     if (phase === 'draining') this.#drainingSinceMs ??= clock.wallMs();
-    // Clients of 0.1.0b read only the findings.
     const starting = notServingYet(this.#self, waitsFor);
     const problems = isStarting ? [asFinding(starting)] : this.#problems(archive?.problem);
     return {

@@ -11,7 +11,7 @@ import {
   type RemoteNode,
   type RemoteShard,
 } from '../../../network/session/index.js';
-import { isPresent, type NodeRecord } from '../../../protocols/metadata/index.js';
+import { clusterLevel, isPresent, type NodeRecord } from '../../../protocols/metadata/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
 import type { ArchiveProgress } from '../../../store/contract/index.js';
@@ -36,6 +36,7 @@ export class NodePeers {
     this.#node = node;
     this.#policy = policy;
     this.#table = new NodeTable({
+      level: () => clusterLevel(node.record.current),
       clock: environment.clock,
       timers: environment.timers,
       keepAlive: keptAliveByServer,

@@ -56,7 +56,6 @@ export class NodeStore extends RoutedStore {
       form: 'node',
       commitCalls: engine.monitor.calls,
       writeLimits: node.environment.archiver?.backpressure,
-      isEarlier: (number) => node.gossip.earlierNodes.has(number),
     });
     this.#deps = deps;
   }

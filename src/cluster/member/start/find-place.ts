@@ -1,10 +1,10 @@
 /** Performs the steps of the handshake (handshake.ts) until this node may participate. */
 
-import { featureLevel } from '../../../network/session/index.js';
-import type {
-  FoundingPlan,
-  Introduction,
-  NodeMembership,
+import {
+  type FoundingPlan,
+  featureLevel,
+  type Introduction,
+  type NodeMembership,
 } from '../../../protocols/metadata/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';

@@ -15,8 +15,9 @@
  */
 
 import { CallPolicy } from '../../../network/resilience/index.js';
-import { ConfinedOwners, featureLevel, ServedNode } from '../../../network/session/index.js';
+import { ConfinedOwners, ServedNode } from '../../../network/session/index.js';
 import type { Introduction, NodeMembership } from '../../../protocols/metadata/index.js';
+import { clusterLevel, featureLevel } from '../../../protocols/metadata/index.js';
 import {
   assert,
   Deferred,
@@ -60,7 +61,7 @@ import type {
   NodeStatus,
   RunningNode,
 } from '../node.js';
-import { keptAliveByServer, type NodeEnvironment, type NodeHandlers } from '../node-links.js';
+import type { NodeEnvironment, NodeHandlers } from '../node-links.js';
 import { NodeObserver } from '../observe/node-observer.js';
 import { ShardProbe } from '../observe/shard-probe.js';
 import { NodePeers } from '../peers/node-peers.js';
@@ -138,6 +139,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     this.record = new MembershipRecord(membership, (next) => folder.write(next));
     this.record.changed = () => this.#onMembership();
     this.gossip = new Gossip({
+      level: () => clusterLevel(this.record.current),
       clock,
       links,
       introduction: () => this.#introduction(),
@@ -157,7 +159,6 @@ export class NodeProcess implements RunningNode, NodeContext {
       clock,
       timers,
       events,
-      keepAlive: keptAliveByServer,
       policy: this.#policy,
       shares: environment.links.shares,
       identity: () => {
@@ -331,6 +332,8 @@ export class NodeProcess implements RunningNode, NodeContext {
         this.#served.serve(port, guard, caller ? () => this.#failover.admit(caller) : undefined);
       },
       introduce: async (other) => {
+        // A nameless probe of the previous release has no level. A join has its own check.
+        if (other.membership !== null || other.plan !== null) this.gossip.admit(other);
         await this.#onIntroduction(other);
         this.gossip.receive(other);
         return this.#introduction();
@@ -381,7 +384,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       journals: this.#journals,
       openEngine: (membership) => this.#openEngine(membership, network),
       waits: (why) => {
-        this.#startWaitsFor = () => why;
+        this.#startWaitsFor = () => [why, ...this.gossip.refusals.values()].join('; ');
       },
       isStopped: () => this.#closing !== null,
     });
@@ -516,7 +519,6 @@ export class NodeProcess implements RunningNode, NodeContext {
       heard: numbers.filter((node) => engine?.hears(node)),
       led: engine?.led() ?? [],
       fragments: engine?.largeValues.fragments.count ?? 0,
-      splitsShards: true,
       featureLevel,
       journals: this.#journals.all(),
       vitals: this.#failover.vitals(),

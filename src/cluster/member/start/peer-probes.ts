@@ -1,6 +1,7 @@
 /** Two checks for which a starting node calls other nodes before it listens. */
 
 import {
+  featureLevel,
   type Introduction,
   isPresent,
   type MetadataCalls,
@@ -34,7 +35,7 @@ export async function refuseTakenAddress(
 async function askNameless(calls: MetadataCalls, from: string): Promise<Introduction | null> {
   try {
     const nameless = { membership: null, plan: null, heard: [], led: [], fragments: 0 };
-    return await calls.introduce({ ...nameless, address: from, zone: 'default' });
+    return await calls.introduce({ ...nameless, address: from, zone: 'default', featureLevel });
   } catch (error) {
     if (isThemisError(error)) return null;
     throw error;

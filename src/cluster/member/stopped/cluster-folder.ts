@@ -14,7 +14,7 @@
  *       36     4  member: its incarnation; cluster: 1 for `isTakenOver`
  *       40   4*n  cluster: lowest incarnation of each node
  *       40  12*n  member: the newest start of each node that it stored: incarnation (4), boot (8)
- *      252     4  cluster: 1 for `mustRaiseVersions`; earlier releases ignore it, and write 0
+ *      252     4  cluster: 1 for `mustRaiseVersions`, or else 0
  *      256  12*n  cluster: the newest start of each node, as of the last open; zeros if unknown
  *     4092     4  CRC32C of bytes [0, 4092)
  *

@@ -15,12 +15,6 @@ import type { DiskWatch } from '../../../store/core/index.js';
 
 /** The storage of the other nodes, as gossip reports it. */
 export interface PeerDisks {
-  /** False while one of them runs a release that cannot receive tables. */
-  readonly copiesTables?: boolean;
-  /** False while one of them runs a release that cannot give a range of its state. */
-  readonly givesRanges?: boolean;
-  /** False while one of them may run a release without compressed values and short commands. */
-  readonly readsCompressed?: boolean;
   /** Nodes at `deletesOnly` or above. */
   readonly fullNodes: ReadonlySet<number>;
   /** Nodes at `electionsOnly` or above. */

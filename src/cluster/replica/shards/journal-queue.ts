@@ -43,7 +43,7 @@ interface QueuedRecord {
 
 /**
  * Invariants: records reach the log in the order of `append`; no promise at or above the durable
- * ballot ceiling is written, and no short command while 0.2.0 would open the folder;
+ * ballot ceiling is written, and no short command before the superblock's version allows it;
  * `#waitingBytes` is the size of `#waiting`.
  */
 export class JournalQueue {

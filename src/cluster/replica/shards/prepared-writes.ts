@@ -26,8 +26,8 @@ import {
 } from '../../../storage/state/index.js';
 
 export interface ShorteningRules {
-  /** False while a node may run a release that cannot read short commands. */
-  readonly isAllowed: () => boolean;
+  /** The option `compression`. */
+  readonly isAllowed: boolean;
   /** Bytes that the node has logged, for all of its groups. */
   readonly loggedBytes: () => number;
   /** A watch needs the prepare's entry too, so a reference reaches back at most this far. */
@@ -118,13 +118,13 @@ export class PreparedWrites {
   #mayOmit(bytes: Uint8Array, record: ProposedRecord, index: number): boolean {
     const { isAllowed, loggedBytes, reachBytes } = this.#deps.rules;
     if (bytes.length < limits.referencedBytesMin || record.index === index) return false;
-    if (loggedBytes() - record.loggedBytes > reachBytes || !isAllowed()) return false;
+    if (loggedBytes() - record.loggedBytes > reachBytes || !isAllowed) return false;
     return compareBytes(record.value.subarray(-bytes.length), bytes) === 0;
   }
 
   #remember(name: string, value: Uint8Array, index: number): void {
     const { isAllowed, loggedBytes } = this.#deps.rules;
-    if (value.length < limits.referencedBytesMin || !isAllowed()) this.#proposed.delete(name);
+    if (value.length < limits.referencedBytesMin || !isAllowed) this.#proposed.delete(name);
     else this.#proposed.set(name, { index, value: value.slice(), loggedBytes: loggedBytes() });
   }
 }

@@ -41,8 +41,6 @@ export interface RangeRepairDeps extends Pick<HostedDeps, 'backend' | 'setting' 
   readonly sources: Pick<RestoreSources, 'turnToLog'>;
   /** Whether to discard the ranges that no peer has. */
   readonly acceptsLoss: boolean;
-  /** False while a peer may be of a release that would drop the whole packet of a query. */
-  readonly mayAsk: () => boolean;
   /** Called after each survey that leaves the state open. */
   readonly surveyed: (mayLead: boolean) => void;
   /** Called with the end of each page that has arrived. */
@@ -147,10 +145,6 @@ export class RangeRepair {
     const group = replica.node.runningReplica(replica.group);
     if (group === undefined) return null;
     const others = votersOf(group.membership).filter(({ node }) => node !== replica.node.self.node);
-    if (others.length > 0 && !this.#deps.mayAsk()) {
-      replica.stateFailed(lostKeys());
-      return null;
-    }
     const ask = async (node: number) =>
       this.#judge(node, await exchange.ask(node, { kind: 'doubts' }));
     const peers = await Promise.all(others.map(({ node }) => ask(node)));

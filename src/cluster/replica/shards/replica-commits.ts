@@ -8,7 +8,6 @@ import {
   trackedRead,
   whileUnchanged,
 } from '../../../protocols/transaction/index.js';
-import { limits } from '../../../runtime/config/index.js';
 
 export interface ReplicaCommitsDeps {
   /** Throws THEMIS_NOT_LEADER. */
@@ -29,14 +28,6 @@ export function replicaCommits(deps: ReplicaCommitsDeps): ShardCommits {
       // A request for versions follows a read or belongs to a conditional write, so it is no call.
       return atLeader(() => (request.withVersions ? read() : counted(request.keys, read)));
     },
-    read: (keys) =>
-      atLeader(async (led) => {
-        const request = { keys, span: null, withVersions: true, keepMs: limits.transactionTurnMs };
-        const { values, since } = await counted(keys, () => trackedRead(ownShard, request));
-        // The next leader may reuse the version of a write that was only proposed.
-        await led.whenCommitted(since);
-        return values;
-      }),
     takeTurn: (keys) => atLeader(({ turns }) => turns.take(keys)),
     leaveTurn: async (ticket) => shard().turns.leave(ticket),
     checkReads: (reads) =>

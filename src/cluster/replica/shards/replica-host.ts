@@ -70,9 +70,7 @@ import { endsBeforeLog, lostKeys, StateFailure } from './state-failure.js';
 export interface ReplicaHostOptions
   extends HostedDeps,
     Pick<RestoreSourcesDeps, 'floorRecord'>,
-    Pick<SnapshotSenderOptions, 'copyRate' | 'copiesTables'> {
-  /** False while a node runs a release that cannot give a range of its state. */
-  readonly peersGiveRanges: () => boolean;
+    Pick<SnapshotSenderOptions, 'copyRate'> {
   /** Whether to discard the ranges that the first open finds in doubt, if no peer has them. */
   readonly acceptsLoss: boolean;
   readonly logOnDisk: LogOnDisk;
@@ -267,7 +265,7 @@ export class ReplicaHost implements GroupListener {
 
   /** A learner's log may be complete while its state still lacks the rest of a copy. */
   async hasWholeState(member: number): Promise<boolean> {
-    return !this.#options.peersGiveRanges() || this.#exchange.isWhole(member);
+    return this.#exchange.isWhole(member);
   }
 
   /** Problems of this replica, in sentences. */
@@ -640,7 +638,7 @@ export class ReplicaHost implements GroupListener {
     this.#failure.requireSoundSnapshot(![null, this.node.self.node].includes(group.leader));
     // A salvage reads every table, so it is not repeated while the copy is on its way.
     const isAlone = group.membership.members.length === 1;
-    const maySalvage = isAlone || (this.#options.peersGiveRanges() && !this.#receiver.isReceiving);
+    const maySalvage = isAlone || !this.#receiver.isReceiving;
     const prepare = (logStart: number) => this.#prepare(logStart, { maySalvage });
     await this.#serve(await this.#open(await this.#sources.restore(group, maySalvage, prepare)));
   }
@@ -659,7 +657,7 @@ export class ReplicaHost implements GroupListener {
 
   /** The replica has received every commit. */
   #caughtUp(replica: ShardReplica): void {
-    const { peersGiveRanges, acceptsLoss, changed } = this.#options;
+    const { acceptsLoss, changed } = this.#options;
     if (this.#isClosed || this.#failure.isActive) return;
     if (replica.doubts.ranges.length === 0) {
       this.#hasOldDoubts = false;
@@ -673,7 +671,6 @@ export class ReplicaHost implements GroupListener {
         lagging: this.lagging,
         sources: this.#sources,
         acceptsLoss: acceptsLoss && this.#hasOldDoubts && this.#receiver.continued === null,
-        mayAsk: peersGiveRanges,
         surveyed: (mayLead) => {
           if (!this.#failure.isActive) this.node.stateUsable(this.group, mayLead);
         },

@@ -40,7 +40,6 @@ import {
   type RepairPosition,
   type RepairStep,
   type RepairStepReport,
-  type ReplicaPromise,
   type ScanPoint,
   type SessionWrite,
   type ShardCommand,
@@ -59,7 +58,6 @@ import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
 import {
-  type Increment,
   throttledBytes,
   type WriteOperation,
   type WriteThrottle,
@@ -148,7 +146,7 @@ export class ReplicaService implements ShardService {
     return this.#atLeader(() => this.#owning().openCommands());
   }
 
-  /** A conditional write counts as the transaction that earlier clients run for it. */
+  /** A conditional write counts as the transaction that it replaces. */
   command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer> {
     const kind = command.kind === 'writeIf' ? kinds.transaction : kinds.write;
     const written: readonly WriteOperation[] =
@@ -160,10 +158,6 @@ export class ReplicaService implements ShardService {
     const answer = this.#command(number, command);
     const delayed = this.#throttle?.delayAnswer(throttledBytes(written), answer);
     return this.#calls.end(kind, beganMs, delayed ?? answer, written);
-  }
-
-  expiringIncrement(number: CommandNumber, increment: Increment): Promise<CommandAnswer> {
-    return this.command(number, { ...increment, kind: 'increment', addsExpiry: true });
   }
 
   async #command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer> {
@@ -367,12 +361,6 @@ export class ReplicaService implements ShardService {
     // Only a round can fail because the replica has stopped leading.
     const read = request.confirms ? () => this.#atLeader(queried.answer) : queried.answer;
     return { ...queried, answer: () => this.#calls.paged(request.range, read) };
-  }
-
-  async promised(): Promise<ReplicaPromise> {
-    const promise = this.promiseNow();
-    if (promise === null) throw notLeader(null);
-    return promise;
   }
 
   promiseNow(): WitnessAnswer | null {

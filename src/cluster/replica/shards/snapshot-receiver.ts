@@ -50,8 +50,6 @@ export interface SnapshotReceiverOptions
    * crash the state may be ahead of the log, which then still needs a snapshot.
    */
   readonly heldIndex: () => number;
-  /** False while a node runs a release that cannot give a range of its state. */
-  readonly peersGiveRanges: () => boolean;
   /** Rebuilds the state from the snapshot. `adopt` runs first, while no state is open. */
   readonly install: (snapshot: InstalledSnapshot, adopt?: () => Promise<void>) => Promise<void>;
 }
@@ -198,12 +196,12 @@ export class SnapshotReceiver {
 
   /** Ranges are slower than tables, so a copy that has hardly begun starts again. */
   #isWorthKeeping({ list, head, index, received, totalBytes, heardMs }: Receiving): boolean {
-    const { backend, heldIndex, peersGiveRanges } = this.#options;
+    const { backend, heldIndex } = this.#options;
     if (list === null || received === totalBytes || index <= heldIndex()) return false;
     if (backend.clock.monotonicMs() - heardMs > limits.copyKeptMs) return false;
     const arrivedBytes = received - head.length;
     const wholeFilesBytes = arrivedBytes - partAt(list, arrivedBytes).offset;
-    return 100 * wholeFilesBytes >= limits.copyKeptPercentMin * totalBytes && peersGiveRanges();
+    return 100 * wholeFilesBytes >= limits.copyKeptPercentMin * totalBytes;
   }
 
   /** The first part is the whole head. */

@@ -7,7 +7,7 @@
  *   bytes of the list u32       | a TableList as JSON; absent before a snapshot's file
  *   the tables (table-copy.ts), or a snapshot's file
  *
- * The file is for earlier releases, and for states without the addon or hard links. No other node
+ * The file is for states without the addon or hard links. No other node
  * has the same tables, so a former leader finishes sending them, under its new leader's ballot.
  */
 
@@ -26,8 +26,6 @@ import { copyPath } from '../../../store/core/index.js';
 import { openTables, type SentState, type SentTablesDeps } from './sent-tables.js';
 
 export interface SnapshotSenderOptions extends SentTablesDeps {
-  /** False while a node runs a release that cannot receive tables. */
-  readonly copiesTables: () => boolean;
   /** Index of the newest copied snapshot; takes one when there is none from this index on. */
   readonly newest: (from: number) => Promise<number>;
   /** The encoded session table, as of this entry at least. */
@@ -117,8 +115,8 @@ export class SnapshotSender {
   }
 
   async #begin(to: number, from: number, isRequested: boolean): Promise<void> {
-    const { backend, copiesTables, sessions } = this.#options;
-    const tables = await (copiesTables() ? openTables(to, from, this.#options) : null);
+    const { backend, sessions } = this.#options;
+    const tables = await openTables(to, from, this.#options);
     const state = tables ?? (await this.#openFile(to, from));
     const replica = this.#replica;
     if (replica === undefined || state === null) {

@@ -44,7 +44,7 @@ export class FragmentSearch {
     });
   }
 
-  /** By node; omits a node that fails, has an earlier release, or can store no fragments. */
+  /** By node; omits a node that fails, or can store no fragments. */
   async spaces(nodes: readonly FragmentNode[]): Promise<Map<number, FragmentSpace>> {
     const answers = await Promise.allSettled(nodes.map((node) => this.#withTimeout(node.space())));
     return new Map(

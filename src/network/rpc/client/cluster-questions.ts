@@ -4,7 +4,6 @@ import { type NodeRecord, SlotMap, type Welcome } from '../../../protocols/metad
 import { errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { retrying } from '../../../runtime/io/index.js';
-import type { NodeIdentity } from '../../session/index.js';
 import { MetadataServiceDefinition, type Shard } from '../generated/themis/v1/metadata.js';
 import { ShardingServiceDefinition, type StatusResponse } from '../generated/themis/v1/sharding.js';
 import { nodeOf } from '../services/membership-messages.js';
@@ -21,7 +20,9 @@ export interface KnownCluster {
   readonly clusterId: string;
   readonly nodes: readonly NodeRecord[];
   readonly shards: readonly Shard[];
-  /** Only on request, from a node of feature level 2. */
+  /** The cluster's feature level; 0 from a node of an earlier release. */
+  readonly level: number;
+  /** Only on request. */
   readonly welcome?: Welcome;
   readonly isRestoring?: boolean;
 }
@@ -36,9 +37,10 @@ export async function clusterOf(
   const request = { knownRevision: 0, ...(wantsWelcome && { wantsWelcome }) };
   const options = { ...inTime, signal };
   const answers = channel.list(service, service.methods.watchCluster, request, options);
-  for await (const { revision, clusterId, nodes, shards, welcome, isRestoring } of answers) {
+  for await (const { revision, level, clusterId, nodes, shards, welcome, isRestoring } of answers) {
     const known = {
       revision,
+      level,
       clusterId: clusterId.toString('hex'),
       nodes: nodes.map(nodeOf),
       shards,
@@ -76,10 +78,4 @@ export async function clusterAt(
 export function statusOf(channel: RpcChannel): Promise<StatusResponse> {
   const service = ShardingServiceDefinition;
   return channel.call(service, service.methods.status, {}, inTime);
-}
-
-/** For a node of 0.1.0b, whose sessions begin without its identity. */
-export async function identityOf(channel: RpcChannel): Promise<NodeIdentity> {
-  const [{ clusterId }, { node }] = await Promise.all([clusterOf(channel), statusOf(channel)]);
-  return { clusterId, node };
 }

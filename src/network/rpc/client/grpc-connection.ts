@@ -1,4 +1,4 @@
-/** A connection through grpc-js, to a server that offers only HTTP/2: 0.1.0b, or a proxy. */
+/** A connection through grpc-js, to a server that offers only HTTP/2, such as a proxy. */
 import type { Socket } from 'node:net';
 import {
   CallCredentials,

@@ -36,7 +36,7 @@ export class MetadataClient implements MetadataCalls {
     return this.#channel.call(service, introduceMethod, own, options);
   }
 
-  async join({ address, zone, former, featureLevel = 0 }: JoinRequest): Promise<NodeMembership> {
+  async join({ address, zone, former, featureLevel }: JoinRequest): Promise<NodeMembership> {
     const request = { address, zone, former: former ?? undefined, featureLevel };
     const { membership } = await this.#channel.call(service, methods.join, request, inTime);
     return membershipOf(membership);

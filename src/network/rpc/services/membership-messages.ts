@@ -42,7 +42,7 @@ const states: Readonly<Record<NodeState, Node_State>> = {
 /** Without the membership: see introduce-method.ts. */
 export function introductionMessage(introduction: Introduction): IntroductionMessage {
   const { address, zone, plan, heard, led, fragments } = introduction;
-  const { splitsShards = false, journals = [], vitals, featureLevel = 0 } = introduction;
+  const { journals = [], vitals, featureLevel } = introduction;
   return {
     address,
     zone,
@@ -53,7 +53,8 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
       return { group, epoch, voters: [...voters], learners: [...learners] };
     }),
     fragments,
-    splitsShards,
+    // The previous release splits no shard unless every node sends this.
+    splitsShards: true,
     featureLevel,
     journals: [...journals],
     load: introduction.load && loadMessage(introduction.load),
@@ -71,7 +72,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
 /** Without the membership. Throws THEMIS_MESSAGE_INVALID. */
 export function introductionOf(message: IntroductionMessage | undefined): Introduction {
   const told = present(message, 'introduction');
-  const { address, zone, plan, heard, led, fragments, splitsShards, journals } = told;
+  const { address, zone, plan, heard, led, fragments, featureLevel, journals } = told;
   return {
     address,
     zone,
@@ -80,17 +81,16 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
     heard,
     led,
     fragments,
-    splitsShards,
+    featureLevel,
     journals,
     ...(told.vitals && { vitals: told.vitals }),
     ...(told.load && { load: loadOf(told.load) }),
-    ...(told.featureLevel > 0 && { featureLevel: told.featureLevel }),
   };
 }
 
 type LoadMessage = NonNullable<IntroductionMessage['load']>;
 
-/** Earlier releases balance leaders to every node that is not restoring. */
+/** With `leadsLast`, the message has `isRestoring` inside that field, and true outside. */
 function loadMessage({ leadsLast, ...load }: LoadReport): LoadMessage {
   if (leadsLast !== true) return { ...load, leadsLast: undefined };
   return { ...load, isRestoring: true, leadsLast: { isRestoring: load.isRestoring } };
@@ -126,6 +126,7 @@ export function membershipMessage(membership: NodeMembership): Membership {
     starts: [...starts],
     segmentBytes,
     replicasWanted,
+    level: membership.level ?? 0,
   };
 }
 
@@ -144,6 +145,7 @@ export function membershipOf(message: Membership | undefined): NodeMembership {
     ...topologyOf(told),
     starts,
     ...(segmentBytes > 0 && { segmentBytes }),
+    ...(told.level > 0 && { level: told.level }),
     ...(told.replicasWanted > 0 && { replicasWanted: told.replicasWanted }),
   };
 }

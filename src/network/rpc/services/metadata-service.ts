@@ -1,12 +1,14 @@
 /**
  * MetadataService: nodes gossip and join, and clients watch the nodes and shards of the cluster.
  */
+
 import type {
   ClusterChange,
   MetadataHandlers,
   VersionedTopology,
   Welcome,
 } from '../../../protocols/metadata/index.js';
+import { clusterLevel } from '../../../protocols/metadata/index.js';
 import { unlessRefused } from '../../../runtime/io/index.js';
 import {
   MetadataServiceDefinition,
@@ -73,10 +75,12 @@ function clusterMessage({
   nodes,
   shards,
   slots,
+  ...others
 }: VersionedTopology & { readonly clusterId: string }): WatchClusterResponse {
   const users = shards.filter(({ shard }) => shard > 0);
   return {
     revision,
+    level: clusterLevel(others),
     clusterId: Buffer.from(clusterId, 'hex'),
     nodes: nodes.filter(({ state }) => state !== 'LEFT').map(nodeMessage),
     shards: users.map(({ shard, members }): Shard => {

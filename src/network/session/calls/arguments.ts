@@ -141,7 +141,6 @@ export const rangeOrKeys = argument(c.rangeOrKeys, (what) => {
 });
 
 // Requests with keys and ranges inside.
-export const rangeRequest = argument(c.rangeRequest, ({ range }) => [rangeTarget(range)]);
 export const rangesRequest = argument(c.rangesRequest, ({ range }) => [rangeTarget(range)]);
 export const joinRequest = argument(j.joinRequest, ({ ranges, join, condition }) => {
   return joinTargets(ranges.range, join, condition);
@@ -174,7 +173,6 @@ export const operationsWithManifests = withManifests(
 export const commandNumber = argument(commands.commandNumber, ({ session, name }) => {
   return [...named('writeSession', session), ...named('transaction', name)];
 });
-export const increment = argument(commands.increment, ({ key }) => [keyTarget(key)]);
 export const command = argument(commands.command, (one) => {
   if (one.kind === 'increment') return [keyTarget(one.key)];
   return [...one.conditions.map(({ key }) => readTarget(key)), ...operationTargets(one.operations)];

@@ -41,7 +41,6 @@ import {
   type LeaderClaim,
   type RangeLeader,
   type RangeLeaders,
-  type RangeRequest,
   type RangesRequest,
   type ReadPoint,
   type RepairRequest,
@@ -128,11 +127,10 @@ export const countLimit: Codec<number> = {
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
 const reverseFlag = 1 << bounds.length;
-/** Releases up to 0.4.0 ignore it, and fail at a lost range. */
 const skipsLostFlag = 0x20;
 /** Like the argument `keysOnly`. */
 const keysOnlyFlag = 0x40;
-/** Marks a range or an operation as internal traffic. Feature level 0 ignores it. */
+/** Marks a range or an operation as internal traffic. */
 const internalFlag = 0x80;
 
 function internalFlagOf({ isInternal }: MaybeInternal): number {
@@ -316,14 +314,6 @@ export const cursorPage: AnswerCodec<StoreEntry[], Uint8Array | undefined> = {
 
 export const trackedPoint = fields<TrackedPoint>({ ballot: varint, version: varint });
 
-export const rangeRequest = fields<Omit<RangeRequest, 'isOneTick'>>({
-  range,
-  count: varint,
-  isOnlyShard: flag,
-  since: orNull(trackedPoint),
-  confirms: flag,
-});
-
 export const rangesRequest = fields<RangesRequest>({
   range,
   count: varint,
@@ -397,26 +387,6 @@ export const leadersFields = {
   witnessed: witnessAnswers,
 };
 export const rangesAnswer = withFirstPage(fields<Required<RangeLeaders>>(leadersFields));
-
-/** A field that an earlier feature level does not send, and that is read as this value. */
-function absent<T>(value: T): Codec<T> {
-  return { write: () => undefined, read: () => value };
-}
-
-const earlierRangeLeader = fields<RangeLeader>({
-  isConfirmed: absent(false),
-  ballot: varint,
-  version: varint,
-  voters: listOf(fields({ node: varint, incarnation: varint, boot: absent(0) })),
-});
-
-export const earlierLeadersFields = {
-  leaders: listOf(earlierRangeLeader),
-  promises: listOf(orNull(replicaPromise)),
-};
-
-export const rangeAnswer = withFirstPage(earlierRangeLeader);
-export const earlierRangesAnswer = withFirstPage(fields(earlierLeadersFields));
 
 export const pausedAt = fields({ version: varint, hasTransactions: flag });
 export const sessionPosition = fields({ client: varint, newest: varint });

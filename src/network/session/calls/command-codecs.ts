@@ -8,8 +8,7 @@ import type {
   CommandSession,
   ShardCommand,
 } from '../../../store/contract/index.js';
-import type { Increment } from '../../../store/writes/index.js';
-import { expiry } from './codecs.js';
+import { expiry, trailing } from './codecs.js';
 import { conditions, copiedOperations, transactionName } from './commit-codecs.js';
 
 /** A flag for the minus sign, and the absolute value. */
@@ -30,19 +29,10 @@ export const commandNumber = fields<CommandNumber>({
 });
 export const commandSession = fields<CommandSession>({ session: varint, committed: varint });
 
-/** The number of the call stands for `addsExpiry`. */
-type SentIncrement = Omit<Increment, 'addsExpiry'>;
-type SentCommand =
-  | Exclude<ShardCommand, Increment>
-  | ({ readonly kind: 'increment' } & SentIncrement);
-
-const incrementFields = { key: bytes, by: integer, expiresMs: expiry };
-export const increment = fields<SentIncrement>(incrementFields);
-
-export const command = kindsOf<SentCommand>(
+export const command = kindsOf<ShardCommand>(
   {
     writeIf: { conditions, operations: copiedOperations, wantsVersion: flag },
-    increment: incrementFields,
+    increment: { key: bytes, by: integer, expiresMs: expiry, addsExpiry: trailing(flag) },
   },
   0,
   unknownKind,

@@ -85,7 +85,7 @@ export const turnKeys = fields<Reads>(keysAndSpans);
 /** Keys with the versions that a write expects; 0 for no value. */
 export const conditions = listOf(fields({ key: bytes, version: varint }));
 
-/** A leader of feature level 0 records no writes, so each read names the version that it saw. */
+/** Reads that each name the version that they saw. */
 const untrackedFields = {
   keys: conditions,
   ranges: listOf(fields({ span: keySpan, version: varint })),
@@ -103,7 +103,7 @@ function absent<T>(value: T): Codec<T> {
   return { write: () => undefined, read: () => value };
 }
 
-/** Reads in the calls of feature level 0. */
+/** Reads in the calls of `earlierCommits`. */
 export const untrackedReads = fields<VersionedReads>({
   ...untrackedFields,
   tracked: absent(null),
@@ -130,14 +130,14 @@ export const copiedOperations: Codec<readonly TransactionOperation[], readonly C
 const partFields = { reads, operations: copiedOperations, ticket: varintOrNull };
 const shardPart = fields<Omit<ShardPart, 'graceMs'>>(partFields);
 
-/** One shard's part, as its leader gets it. Feature levels below 4 ignore `graceMs`. */
+/** One shard's part, as its leader gets it. */
 export const commitRequest = fields<CommitRequest>({
   home: varintOrNull,
   ...partFields,
   graceMs: trailing(delay),
 });
 
-/** One shard's part in the calls of feature level 0. */
+/** One shard's part in the calls of `earlierCommits`. */
 export const untrackedRequest = fields<Omit<CommitRequest, 'graceMs'>>({
   home: varintOrNull,
   reads: untrackedReads,

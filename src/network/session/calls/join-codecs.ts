@@ -18,7 +18,7 @@ import type {
 } from '../../../storage/state/index.js';
 import type { JoinedRanges, JoinRangesRequest } from '../../../store/contract/index.js';
 import { answerOf } from '../../frames/index.js';
-import { earlierLeadersFields, leadersFields, rangesRequest, trailing } from './codecs.js';
+import { leadersFields, rangesRequest, trailing } from './codecs.js';
 
 /** Room for an answer of a usual page, in bytes. */
 const answerBytes = 4_000;
@@ -75,10 +75,5 @@ export const joinedEntries = answerOf(entries, () => answerBytes);
 
 export const joinedRanges = answerOf(
   fields<Required<JoinedRanges>>({ ...leadersFields, entries }),
-  () => answerBytes,
-);
-
-export const earlierJoinedRanges = answerOf(
-  fields({ ...earlierLeadersFields, entries }),
   () => answerBytes,
 );

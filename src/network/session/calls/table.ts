@@ -3,7 +3,8 @@
  * rule for confined clients, its arguments (arguments.ts), the codec of its answer, and its traits.
  * binding.ts makes both ends of a call from its row, and gRPC takes its rights from rows, too.
  *
- * Released rows never change. A new call takes a free number and `since` of a new `featureLevel`.
+ * Released rows never change. A new call takes a free number and a new `featureLevel`, and is
+ * sent only once the cluster has that level: see feature-level.ts.
  */
 import type { LeaseAnswer, LeaseStatus } from '../../../protocols/leases/index.js';
 import {
@@ -53,11 +54,11 @@ import { commandAnswer, commandSession } from './command-codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
 import { comparisonRequest } from './json-codecs.js';
-import { attemptValues, trackedRead, valueReads } from './tracked-read-codecs.js';
+import { attemptValues, trackedRead } from './tracked-read-codecs.js';
 
 /**
  * The interfaces of a shard that rows bind to: ShardService, its ShardCommits and its SlotMoves.
- * `earlierCommits` is ShardCommits by the calls of feature level 0.
+ * `earlierCommits` is ShardCommits by the calls that only the previous release sends.
  */
 export type ServiceName = 'shard' | 'commits' | 'earlierCommits' | 'moves';
 type ServiceMethod = `${ServiceName}.${string}`;
@@ -104,7 +105,6 @@ const defaults = {
   isWrite: false,
   makesRoom: false,
   usesPin: false,
-  since: 0,
   changes: null,
   isDirect: false,
   load: null,
@@ -157,6 +157,7 @@ const payload = plain(c.lastView);
 const expiry = plain(c.expiry);
 const byteRange = plain(c.byteRange);
 const fragment = plain(c.fragmentName);
+const amount = plain(json<number>());
 const anyJson = plain(json<unknown>());
 /** The session, the sequence of the write, and that of the write before it. */
 const inSession = [a.writeSession, a.number, a.number] as const;
@@ -166,21 +167,17 @@ const aNumber = answerOf(varint);
 const aNumberOrNull = answerOf(varintOrNull);
 const flags = answerOf(allOf(flag));
 const parts = jsonAnswer<readonly TransactionPart[]>();
+const sum = jsonAnswer<number | false | null>();
 const bytesOrNone = orDone(undefined, rawAnswer);
 
 const changes = { changes: 'shard' } as const;
 const writes = { changes: 'shard', isWrite: true } as const;
 const commits = { changes: 'shards', isWrite: true } as const;
 const isWrite = { isWrite: true } as const;
-const since1 = { since: 1 } as const;
 const usesPin = { usesPin: true } as const;
-const pinSince1 = { ...usesPin, ...since1 };
 const atPoint = (index: number): ChosenTraits => ({
   usesPin: (asked) => (asked[index] as ReadPoint).kind === 'held',
 });
-const changesSince1 = { ...changes, ...since1 };
-const commitsSince2 = { ...commits, since: 2 };
-const readsSince1 = { ...since1, load: 'read' } as const;
 
 export const methods = {
   // Reads of a shard or of a whole store.
@@ -194,7 +191,7 @@ export const methods = {
   /** A count, and a key to seek first. */
   nextEntries: row(20, read.open, [resource, a.number, a.seekKey], c.cursorPage, usesPin),
   /** Passes over at least so many entries, and counts them. Fewer mean the end of the cursor. */
-  skipEntries: row(27, read.open, [resource, a.number], aNumber, { ...usesPin, since: 5 }),
+  skipEntries: row(27, read.open, [resource, a.number], aNumber, usesPin),
   close: row(21, peer.open, [resource], done, { ...usesPin, makesRoom: true }),
   /** A compaction also needs the role `write`. */
   space: row(10, read.custom, [shard, a.spaceRequest], c.spaceAnswer),
@@ -203,52 +200,28 @@ export const methods = {
   version: row(6, read.open, [shard, range], aNumber),
   changes: row(7, read.custom, [shard, range, plain(c.feedPosition)], c.changes),
   areGone: row(8, read.custom, [shard, range, keys], flags),
-  /** Answers after the next commit; feature level 0 has it in place of `nextChanges`. */
-  follow: row(9, read.refused, [shard, resource, version, range], done),
-  nextChanges: row(
-    140,
-    read.custom,
-    [shard, range, resource, a.spanEdit],
-    c.followedChanges,
-    since1,
-  ),
-  wakeChanges: row(141, read.open, [resource], done, { ...since1, makesRoom: true }),
+  nextChanges: row(140, read.custom, [shard, range, resource, a.spanEdit], c.followedChanges),
+  wakeChanges: row(141, read.open, [resource], done, { makesRoom: true }),
   history: row(142, read.custom, [shard, version, range], c.changes, {
-    since: 1,
     binds: 'shard.history',
   }),
-  origin: row(143, read.open, [shard], aNumberOrNull, { since: 1, binds: 'shard.origin' }),
+  origin: row(143, read.open, [shard], aNumberOrNull, { binds: 'shard.origin' }),
 
-  // Transactions whose attempts run at the other end: see served-transaction.ts.
-  transaction: row(
-    11,
-    both.refused,
-    [shard, resource, plain(t.budget), plain(t.protocol)],
-    done,
-    changes,
-  ),
-  readInTransaction: row(22, both.refused, [resource, attempt, keys, keysOnly], attemptValues),
-  versionInTransaction: row(23, both.refused, [resource, attempt, a.lastKey], aNumber),
-  cursorInTransaction: row(24, both.refused, [resource, attempt, resource, range], done),
+  // Transactions of a whole store, whose attempts run at its process: see served-transaction.ts.
+  transaction: row(11, owner, [shard, resource, plain(t.budget), plain(t.protocol)], done),
+  readInTransaction: row(22, owner, [resource, attempt, keys, keysOnly], attemptValues),
+  versionInTransaction: row(23, owner, [resource, attempt, a.lastKey], aNumber),
+  cursorInTransaction: row(24, owner, [resource, attempt, resource, range], done),
   /** Null aborts. The answer says whether another attempt runs. */
-  endAttempt: row(25, both.refused, [resource, attempt, a.operationsOrAbort], c.yesOrNo, {
+  endAttempt: row(25, owner, [resource, attempt, a.operationsOrAbort], c.yesOrNo, {
     isWrite: ([, , operations]) => Array.isArray(operations) && operations.length > 0,
   }),
   /** Commits like `endAttempt`. The answer is the version, or null if another attempt runs. */
-  endAttemptForVersion: row(162, owner, [resource, attempt, a.operations], aNumberOrNull, {
-    ...isWrite,
-    since: 2,
-  }),
+  endAttemptForVersion: row(162, owner, [resource, attempt, a.operations], aNumberOrNull, isWrite),
 
   // Leases. Every request is safe to repeat.
-  lease: row(170, both.inside, [shard, a.leaseRequest], jsonAnswer<LeaseAnswer>(), since1),
-  leaseStatus: row(
-    171,
-    read.inside,
-    [shard, a.leaseName],
-    jsonAnswer<LeaseStatus | null>(),
-    since1,
-  ),
+  lease: row(170, both.inside, [shard, a.leaseRequest], jsonAnswer<LeaseAnswer>()),
+  leaseStatus: row(171, read.inside, [shard, a.leaseName], jsonAnswer<LeaseStatus | null>()),
 
   // Values in chunks.
   nextChunk: row(47, read.open, [resource], bytesOrNone),
@@ -260,38 +233,27 @@ export const methods = {
   delete: row(41, owner, [a.lastKeyView], done, isWrite),
   write: row(42, owner, [a.operations], done, isWrite),
   /** `ImmediateWrites.writeIf`. Answers 1 if it has written, 0 if not, null if it never will. */
-  writeIf: row(54, owner, [a.conditions, a.operations], aNumberOrNull, { ...isWrite, since: 6 }),
+  writeIf: row(54, owner, [a.conditions, a.operations], aNumberOrNull, isWrite),
   /**
-   * `ImmediateWrites.increment`, with the expiry of a new key, and last the amount. Answers the
-   * sum; false if it has not written, null if it never will.
+   * `ImmediateWrites.increment`, with the expiry of a new key, `addsExpiry`, and last the amount.
+   * Answers the sum; false if it has not written, null if it never will.
    */
-  increment: row(
-    55,
-    owner,
-    [a.keyView, expiry, a.operations, plain(json<number>())],
-    jsonAnswer<number | false | null>(),
-    { ...isWrite, since: 6 },
-  ),
-  /** `increment` with `addsExpiry`. */
-  expiringIncrementAtOwner: row(
+  incrementAtOwner: row(
     56,
     owner,
-    [a.keyView, expiry, a.operations, plain(json<number>())],
-    jsonAnswer<number | false | null>(),
-    { ...isWrite, since: 7 },
+    [a.keyView, expiry, a.operations, plain(flag), amount],
+    sum,
+    isWrite,
   ),
   clear: row(43, owner, [plain(c.countLimit), point, range], done, isWrite),
   has: row(44, owner, [point, a.lastKeyView], c.yesOrNo),
   /** Answers null if memory cannot. */
-  join: row(53, owner, [a.joinQuery], j.joinedEntries, { since: 5 }),
+  join: row(53, owner, [a.joinQuery], j.joinedEntries),
   openValue: row(45, owner, [resource, point, byteRange, a.lastKey], done),
   openBlob: row(46, owner, [resource, a.manifestView], done),
   writeValue: row(48, owner, [resource, expiry, a.lastKey], done, isWrite),
   /** `writeValue` with the owner of a restore before the key. */
-  restoreValue: row(150, owner, [resource, expiry, plain(text), a.lastKey], done, {
-    ...isWrite,
-    ...since1,
-  }),
+  restoreValue: row(150, owner, [resource, expiry, plain(text), a.lastKey], done, isWrite),
   repair: row(50, owner, [resource, a.repairRequest], jsonAnswer<RepairJob>()),
   nextProgress: row(51, owner, [resource], orDone(null, jsonAnswer<RepairJob>())),
   /** See store-questions.ts. */
@@ -319,106 +281,72 @@ export const methods = {
   // Writes that the leader checks: see router/command-sender.ts.
   openCommands: row(164, both.custom, [shard], answerOf(commandSession), {
     ...changes,
-    since: 6,
     binds: 'shard.openCommands',
   }),
   command: row(165, both.inside, [shard, a.commandNumber, a.command], answerOf(commandAnswer), {
     ...writes,
-    since: 6,
     load: 'write',
     binds: 'shard.command',
   }),
-  expiringIncrement: row(
-    166,
-    both.inside,
-    [shard, a.commandNumber, a.increment],
-    answerOf(commandAnswer),
-    {
-      ...writes,
-      since: 7,
-      load: 'write',
-      binds: 'shard.expiringIncrement',
-    },
-  ),
 
   // Reads that followers witness: see router/witnessed-reads.ts.
   readKey: row(137, read.lookup, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
-    since: 6,
     load: 'read',
     binds: 'shard.readKey',
   }),
   readKeys: row(180, read.lookup, [shard, plain(c.valuesRequest), a.keyViews], c.valuesRead, {
-    since: 6,
     load: 'read',
     binds: 'shard.readKeys',
   }),
   /** Opens a range at all shards that a node leads. The load limit of the first one admits it. */
   scanShards: row(181, read.scan, [shard, resource, a.rangesRequest], c.rangesAnswer, {
-    since: 6,
     load: 'read',
   }),
   /** The first entries of `scanShards` with their records. It leaves no cursor. */
   joinShards: row(182, read.inside, [shard, a.joinRequest], j.joinedRanges, {
-    since: 6,
     load: 'read',
   }),
   /** The numbers are shards. */
-  witness: row(138, read.open, [a.numbers], answerOf(c.witnessAnswers), { since: 6 }),
+  witness: row(138, read.open, [a.numbers], answerOf(c.witnessAnswers)),
 
   // Reads over several shards at one point in time.
   confirm: row(36, read.open, [shard], aNumber, { binds: 'shard.confirm' }),
-  /** The longest pause in milliseconds, which feature level 0 neither sends nor reads. */
+  /** The longest pause in milliseconds. */
   pause: row(12, read.refused, [shard, resource, a.lastNumber], answerOf(c.pausedAt)),
   resume: row(26, read.refused, [resource], done),
-  openRange: row(131, read.scan, [shard, resource, a.rangeRequest], c.rangeAnswer, readsSince1),
-  promised: row(132, read.open, [shard], answerOf(c.replicaPromise), {
-    since: 1,
-    binds: 'shard.promised',
-  }),
-  /** `scanShards` and `joinShards` below feature level 6: see legacy/ranges.ts. */
-  openRanges: row(133, read.scan, [shard, resource, a.rangesRequest], c.earlierRangesAnswer, {
-    since: 2,
-    load: 'read',
-  }),
-  joinRanges: row(136, read.inside, [shard, a.joinRequest], j.earlierJoinedRanges, {
-    since: 5,
-    load: 'read',
-  }),
-  openCut: row(126, read.custom, [resource, a.rangeOrAll], done, since1),
-  readCut: row(127, read.inside, [resource, keys, keysOnly], c.values, pinSince1),
-  cursorInCut: row(128, read.scan, [resource, resource, range], done, pinSince1),
-  cutPlaces: row(129, read.custom, [resource], answerOf(c.shardCuts), pinSince1),
+  openCut: row(126, read.custom, [resource, a.rangeOrAll], done),
+  readCut: row(127, read.inside, [resource, keys, keysOnly], c.values, usesPin),
+  cursorInCut: row(128, read.scan, [resource, resource, range], done, usesPin),
+  cutPlaces: row(129, read.custom, [resource], answerOf(c.shardCuts), usesPin),
   /** See Cut. The resource is a cut or a cursor. */
-  mustMove: row(135, read.open, [resource], c.yesOrNo, { ...usesPin, since: 2 }),
+  mustMove: row(135, read.open, [resource], c.yesOrNo, usesPin),
 
   // Commits: see NodeCoordinator and ShardCommits.
-  commit: row(125, both.custom, [a.transactionCommit], t.commitFailure, { ...commits, ...since1 }),
-  commitUnderBallot: row(139, both.custom, [a.commitUnderBallot], t.commitFailure, commitsSince2),
-  commitForVersion: row(161, both.custom, [a.commitForVersion], t.commitVersion, commitsSince2),
-  commitOutcome: row(130, both.custom, [a.newTransaction], t.commitOutcome, since1),
+  commit: row(125, both.custom, [a.transactionCommit], t.commitFailure, commits),
+  commitUnderBallot: row(139, both.custom, [a.commitUnderBallot], t.commitFailure, commits),
+  commitForVersion: row(161, both.custom, [a.commitForVersion], t.commitVersion, commits),
+  commitOutcome: row(130, both.custom, [a.newTransaction], t.commitOutcome),
   trackReads: row(120, read.inside, [shard, a.trackRequest], trackedRead, {
-    ...readsSince1,
+    load: 'read',
     binds: 'commits.track',
   }),
   checkTracked: row(121, read.inside, [shard, a.reads], done, {
-    since: 1,
     binds: 'commits.checkReads',
   }),
   prepareTracked: row(122, both.refused, [shard, a.newTransaction, a.commitRequest], done, {
-    ...changesSince1,
+    ...changes,
     binds: 'commits.prepare',
   }),
   takeTurn: row(123, both.custom, [shard, a.turnKeys], aNumberOrNull, {
-    ...changesSince1,
+    ...changes,
     binds: 'commits.takeTurn',
   }),
   leaveTurn: row(124, both.custom, [shard, a.ticket], done, {
-    ...changesSince1,
+    ...changes,
     binds: 'commits.leaveTurn',
   }),
   outlastExpiries: row(134, both.refused, [shard, a.heldExpiries], done, {
     ...changes,
-    since: 2,
     binds: 'commits.outlast',
   }),
   decideCommit: row(74, both.refused, [shard, a.transaction, shards], done, {
@@ -463,8 +391,9 @@ export const methods = {
     binds: 'commits.resolve',
   }),
 
-  // Earlier forms of the calls above: see legacy/commits.ts.
-  readForCommit: row(81, read.refused, [shard, keys], valueReads, { binds: 'commits.read' }),
+  // Only the previous release sends these, so the next one deletes them. Each has a successor.
+  increment: row(55, owner, [a.keyView, expiry, a.operations, amount], sum, isWrite),
+  promised: row(132, read.open, [shard], answerOf(c.replicaPromise)),
   checkReads: row(72, read.refused, [shard, a.untrackedReads], done, {
     binds: 'earlierCommits.checkReads',
   }),
@@ -491,13 +420,12 @@ export const methods = {
   continueValue: row(91, write.custom, [resource, a.manifest], rawAnswer),
   /** Ends the chunks in place of an empty one, if `continueValue` will bring more. */
   cutValue: row(92, write.open, [resource], done),
-  /** Feature level 0 ignores the flag `areMoved`, and refuses unreadable values. */
+  /** The flag is `areMoved`. */
   keepValues: row(38, write.custom, [a.manifests, lastFlag], flags),
   abandonValue: row(39, write.custom, [a.manifestView], done),
   readValue: row(61, read.custom, [resource, byteRange, a.manifest], done),
   unnamedValues: row(67, node, [shard, a.numbers], numbers, { binds: 'shard.unnamedValues' }),
   namedValues: row(241, node, [shard, a.numbers], numbers, {
-    since: 6,
     binds: 'shard.namedValues',
   }),
   repairValues: row(
@@ -509,7 +437,7 @@ export const methods = {
   ),
 
   /** The key that refers to a value, if this node can tell: see confined-owners.ts. */
-  keyOfValue: row(250, node, [a.manifest], bytesOrNone, { since: 6 }),
+  keyOfValue: row(250, node, [a.manifest], bytesOrNone),
 
   // Their fragments: see FragmentNode.
   appendFragment: row(62, node, [fragment, payload], done),
@@ -518,7 +446,7 @@ export const methods = {
   verifyFragments: row(90, node, [a.number, a.number, a.manifest], aNumber),
   removeFragments: row(65, node, [plain(c.removedBlobs)], done),
   dropFragment: row(66, node, [fragment, plain(c.repairFence)], done),
-  fragmentSpace: row(85, node, [], jsonAnswer<FragmentSpace | null>(), { since: 6 }),
+  fragmentSpace: row(85, node, [], jsonAnswer<FragmentSpace | null>()),
   hasSnapshot: row(68, node, [shard], answerOf(flag)),
 
   // Moves of slots: see SlotMoves.
@@ -545,28 +473,24 @@ export const methods = {
   /** Direct, because the node's audit log must name the client. */
   takeSnapshot: row(35, admin, [], done, { isDirect: true }),
   /** Needs the role `read`, because the events of clears show keys. */
-  events: row(190, read.refused, [plain(json<object>())], jsonAnswer<ThemisEvent[]>(), since1),
-  wallClock: row(172, peer.open, [], jsonAnswer<number>(), since1),
-  observe: row(200, peer.open, [anyJson], jsonAnswer<Measurements>(), since1),
-  countSagas: row(201, write.open, [anyJson], done, since1),
-  countGivenUp: row(202, read.open, [anyJson], done, since1),
+  events: row(190, read.refused, [plain(json<object>())], jsonAnswer<ThemisEvent[]>()),
+  wallClock: row(172, peer.open, [], jsonAnswer<number>()),
+  observe: row(200, peer.open, [anyJson], jsonAnswer<Measurements>()),
+  countSagas: row(201, write.open, [anyJson], done),
+  countGivenUp: row(202, read.open, [anyJson], done),
   /** `observe` with the sampled calls, which show keys. */
-  observeCalls: row(203, read.refused, [anyJson], jsonAnswer<Measurements>(), { since: 2 }),
+  observeCalls: row(203, read.refused, [anyJson], jsonAnswer<Measurements>()),
   /** Of one shard, or of all. Direct, like `takeSnapshot`. */
   compareReplicas: row(210, admin, [a.numberOrNull], jsonAnswer<ShardComparison[]>(), {
-    since: 3,
     isDirect: true,
   }),
-  comparisonRequest: row(211, node, [plain(comparisonRequest)], jsonAnswer<unknown>(), {
-    since: 3,
-  }),
+  comparisonRequest: row(211, node, [plain(comparisonRequest)], jsonAnswer<unknown>()),
   /** One step of an erasure. Direct, like `takeSnapshot`. */
   erase: row(240, admin, [anyJson], jsonAnswer<ErasureAnswer>(), {
-    since: 6,
     isDirect: true,
   }),
   /** Null unless the node writes the archive, and makes progress. */
-  archiveProgress: row(220, node, [], jsonAnswer<ArchiveProgress | null>(), { since: 5 }),
+  archiveProgress: row(220, node, [], jsonAnswer<ArchiveProgress | null>()),
 };
 
 export type NamedMethod = SessionMethod & { readonly name: string };

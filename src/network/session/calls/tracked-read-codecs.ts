@@ -38,14 +38,8 @@ function readValueReads(body: BodyReader, asked: readonly Uint8Array[]): ValueRe
   return heads.map((head, at) => ({ ...head, value: values[at] }));
 }
 
-export const valueReads = answerOf({
-  write: writeValueReads,
-  read: (body, asked) => readValueReads(body, keysIn(asked)),
-});
-
 const trackedKeys = fields({ keys, span: orNull(keySpan), withVersions: flag, keepMs: varint });
 
-/** Earlier feature levels ignore `keysOnly` and `wallMs`. */
 export const trackRequest: Codec<TrackRequest> = {
   write: (body, request) => {
     const { wallMs } = request;
@@ -63,8 +57,17 @@ export const trackRequest: Codec<TrackRequest> = {
   },
 };
 
+/** The released layout has a flag before the point. */
+const flaggedPoint: Codec<TrackedRead['point']> = {
+  write: orNull(trackedPoint).write,
+  read: (body) => {
+    body.check(flag.read(body), 'a tracked read has no point');
+    return trackedPoint.read(body);
+  },
+};
+
 const trackedHead = fields<Omit<TrackedRead, 'values'>>({
-  point: orNull(trackedPoint),
+  point: flaggedPoint,
   since: varint,
   wallMs: varint,
   lapsedMs: varint,

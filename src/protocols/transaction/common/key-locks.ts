@@ -52,7 +52,7 @@ const noNames: ReadonlySet<string> = new Set();
  * Invariants:
  * - A held lock is in `#locks` at its `index`.
  * - `#writers`, `#readers` and `#ranges` contain only keys of held locks.
- * - A written key is in no other lock. Parts that an earlier release has logged may share an order
+ * - A written key is in no other lock. Parts in an old log may share an order
  *   key, so only `checkInvariants` demands this.
  */
 export class KeyLocks {

@@ -15,7 +15,7 @@ export const coordinatorNumber = 1;
 
 /**
  * The coordinator's query for the outcome, encoded as an election with the number 0. No shard
- * agrees to that number, so the query changes no vote, even at a node of 0.1.0b. Only this query is
+ * agrees to that number, so the query changes no vote. Only this query is
  * answered with `aborted`.
  */
 export const outcomeQuestion = { kind: 'elect', number: 0 } as const;

@@ -40,13 +40,12 @@ export interface TrackRequest {
   readonly keepMs: number;
   /** The answer may have `omittedValue` in place of the values. */
   readonly keysOnly?: boolean | undefined;
-  /** The time by which values count as expired. Default, and before 0.2.0: the leader's clock. */
+  /** The time by which values count as expired. Default: the leader's clock. */
   readonly wallMs?: number | undefined;
 }
 
 export interface TrackedRead {
-  /** Null from a node of 0.1.0b, which validates by comparing the versions of values. */
-  readonly point: TrackedPoint | null;
+  readonly point: TrackedPoint;
   /** The values were unchanged from this version up to `point`. */
   readonly since: number;
   /** The wall time against which the leader checked expiry. */
@@ -68,7 +67,7 @@ export interface ReadsAtPoint extends TrackedPoint {
   readonly spans: readonly KeySpan[];
 }
 
-/** A transaction's reads of one shard. 0.1.0b has only `keys` and `ranges`. */
+/** A transaction's reads of one shard. */
 export interface VersionedReads {
   readonly keys: readonly VersionRead[];
   readonly ranges: readonly RangeRead[];
@@ -107,9 +106,7 @@ export interface TransactionPeer {
 export interface ShardCommits extends TransactionPeer, PartsOfShard {
   /** Reads the newest values at one version. Leadership is verified only at the commit. */
   track(request: TrackRequest): Promise<TrackedRead>;
-  /** Committed values with their versions, for clients of 0.1.0b. */
-  read(keys: readonly Uint8Array[]): Promise<readonly ValueRead[]>;
-  /** Reserves keys and returns a ticket: see leader-turns.ts. Null from a node of 0.1.0b. */
+  /** Reserves keys and returns a ticket: see leader-turns.ts. */
   takeTurn(keys: Reads): Promise<number | null>;
   leaveTurn(ticket: number): Promise<void>;
   /** Rejects with THEMIS_TRANSACTION_CONFLICT if any of the reads has changed. */

@@ -33,8 +33,6 @@ export interface ArchiveWriterDeps extends JobDeps {
   readonly term: number;
   /** Whether this process still leads in that term. */
   readonly leads: () => boolean;
-  /** Whether a node runs 0.1.0c, which takes the age of the newest segment for the lag. */
-  readonly isMixed: () => boolean;
   /** Null leaves the archive's retention as it is. */
   readonly retentionMs: number | null;
   readonly open: () => Promise<ArchiveObjects>;
@@ -472,7 +470,7 @@ export class ArchiveWriter {
     const { archiveIdleMs, archiveIdleMsMax } = limits;
     const { chain, line } = shipper;
     const last = shipper.head?.header;
-    const idleMs = this.#deps.isMixed() ? 0 : this.#cutMs - this.#changedMs;
+    const idleMs = this.#cutMs - this.#changedMs;
     const dueMs = Math.max(archiveIdleMs, Math.min(Math.round(idleMs / 4), archiveIdleMsMax));
     shipper.check = this.keeper.checkOf(line?.span?.segment ?? chain) ?? shipper.check;
     const isOwn = last?.writer === this.#id && last.chain === chain && last.moments.length > 0;

@@ -117,7 +117,7 @@ export class Archiver implements RunningArchive {
   #startedMs: number;
   #known: KnownTimes = { earliestMs: null, archivedMs: null, baseMs: null };
   /** From the newest reports of the nodes. `unwrittenMs` is the first without a writer. */
-  #cluster = { isMixed: false, hasProblem: false, unwrittenMs: Infinity, reportedMs: 0 };
+  #cluster = { hasProblem: false, unwrittenMs: Infinity, reportedMs: 0 };
 
   /**
    * For the store or node in `folder`; null without an archive. Throws THEMIS_CONFIG_INVALID, and
@@ -214,7 +214,6 @@ export class Archiver implements RunningArchive {
       .flatMap(({ archive, phase }) => (phase === 'starting' ? [] : (archive ?? [])))
       .find(({ state }) => state !== 'standby');
     this.#cluster = {
-      isMixed: reports.some(({ version = '0.1.0' }) => version === '0.1.0'),
       hasProblem: (writer?.problem ?? null) !== null,
       unwrittenMs: writer ? Infinity : Math.min(this.#cluster.unwrittenMs, reportedMs),
       reportedMs,
@@ -509,7 +508,6 @@ export class Archiver implements RunningArchive {
       store: store(),
       term,
       leads: () => subject.term() === term,
-      isMixed: () => this.#cluster.isMixed,
       signal: this.#stop.signal,
       retentionMs: seconds === undefined ? null : seconds * 1_000,
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),

@@ -1,11 +1,11 @@
 /** The nodes of a run: processes of `themis node` on loopback, with mutual TLS. */
 
-import { connect } from '../../../api/client/index.js';
 import type { Themis } from '../../../api/database/index.js';
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import { copyFolder, machineMs, systemRandom, within } from '../../../runtime/io/index.js';
 import type { GroupStatus } from '../../../store/contract/index.js';
 import { firstShards } from '../workloads/first-shards.js';
+import { connectOfRelease } from '../workloads/release-client.js';
 import type { ChildProgram, ThemisProgram } from './child-program.js';
 import { freePorts, loopback, Proxies } from './proxies.js';
 import { chaosWaitMsMax, type Site } from './site.js';
@@ -39,6 +39,8 @@ export function numberOfNode(host: string): number {
 }
 
 export class OwnCluster {
+  /** See `connectOfRelease`. */
+  clientRelease: string | undefined;
   readonly links: Proxies;
   readonly certificates: string;
   readonly events: HostEvent[];
@@ -161,6 +163,7 @@ export class OwnCluster {
   /** Connects a client without injected faults. The cluster closes it. */
   async connect(endpoints: readonly string[]): Promise<Themis> {
     const options = { certificates: this.certificates, timeoutMs: chaosWaitMsMax };
+    const connect = await connectOfRelease(this.clientRelease);
     const opening = connect<string, string>(endpoints, options);
     const store = await this.#site.within('the nodes accept a client', opening);
     this.#stores.add(store);

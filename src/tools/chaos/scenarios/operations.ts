@@ -150,11 +150,11 @@ export const operationScenarios: readonly ChaosScenario[] = [
   },
   {
     name: 'rolling-upgrade',
-    summary: 'nodes of another release (--from) restart as this one, one after the other',
+    summary: 'nodes of the previous release (--from) restart as this one, one after the other',
     round: (stage) => restartAll(stage, 'upgrade'),
     roundsMax: 1,
     isUpgrade: true,
-    // Earlier releases lack leases, and promise less about expiries, commits and watches.
+    // The clients are of the other release, so the workloads keep to its plain calls.
     without: [
       'leases',
       'commits',

@@ -1,5 +1,5 @@
 /** A client process of a run: it follows orders, makes calls, and writes each record at once. */
-import { connect } from '../../../api/client/index.js';
+
 import { open, type Themis } from '../../../api/database/index.js';
 import {
   appender,
@@ -18,6 +18,7 @@ import {
 } from './all-workloads.js';
 import { KeyRecorder } from './key-recorder.js';
 import { watchLists } from './lists-and-bank.js';
+import { connectOfRelease } from './release-client.js';
 import { registerCounterSaga } from './sagas.js';
 import {
   type CallTiming,
@@ -31,6 +32,8 @@ import type { WorkloadName } from './workload-names.js';
 export interface ClientJob extends WorkloadSettings {
   readonly endpoints: string | readonly string[];
   readonly certificates: string | null;
+  /** See `connectOfRelease`. */
+  readonly clientRelease?: string | undefined;
   /** A folder to open with `shared`, in place of the endpoints. */
   readonly sharedFolder?: string;
   readonly workloads: readonly WorkloadName[];
@@ -74,6 +77,7 @@ const yieldMsMax = 1_000;
 export async function runChaosClient(job: ClientJob, deps: ChaosClientDeps): Promise<void> {
   const { endpoints, certificates, sharedFolder, workloads } = job;
   const options = certificates === null ? { insecure: true } : { certificates };
+  const connect = await connectOfRelease(job.clientRelease);
   const db = await (sharedFolder === undefined
     ? connect<string, string>(endpoints, options)
     : open<string, string>(sharedFolder, { shared: true }));

@@ -48,7 +48,7 @@ export function scenariosOf({ words, settings }: CommandContext): readonly Liste
     );
   }
   if (scenario.isUpgrade && !hasRelease) {
-    throw usageError(`${name} needs --from <folder>, an installed package of the earlier release`);
+    throw usageError(`${name} needs --from <folder>, an installed package of the previous release`);
   }
   if (!scenario.isUpgrade && isGiven('from'))
     throw usageError(`--from is for rolling-upgrade, not ${name}`);

@@ -106,8 +106,7 @@ const replicas = change('cluster replicas', {
   summary: 'set how many copies each shard has',
   about:
     'Replicas are added or removed one at a time, while clients go on. Five need five nodes; ' +
-    'themis cluster status says when two may fail. The first change to five needs all nodes ' +
-    'to run, with release 0.2.0 or later.',
+    'themis cluster status says when two may fail.',
   arguments: [{ name: 'count', description: '3, or 5 to let any two nodes fail' }],
   examples: [
     { line: 'themis cluster replicas 5 --dir ./n1', what: 'on the machine of any node' },

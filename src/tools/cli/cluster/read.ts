@@ -7,24 +7,18 @@ import {
   reachCluster,
 } from '../../../api/client/index.js';
 import { addressesAt } from '../../../network/discovery/index.js';
-import { type RpcChannel, statusOf } from '../../../network/rpc/index.js';
-import { lacksComparisons } from '../../../network/session/index.js';
 import {
   type ErrorCode,
   hostPortOf,
   isLoopback,
   isThemisError,
   must,
-  ThemisError,
+  type ThemisError,
   untilAborted,
   usageError,
 } from '../../../runtime/base/index.js';
 import { backgroundFilesOver } from '../../../runtime/io/index.js';
-import type {
-  ClusterReport,
-  ReportedNode,
-  ShardComparison,
-} from '../../../store/contract/index.js';
+import type { ClusterReport, ShardComparison } from '../../../store/contract/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf } from '../common/with-store.js';
@@ -71,14 +65,12 @@ export function withObserver<T>(
 export function readReport(
   context: CommandContext,
 ): Promise<{ clusterId: string; report: ClusterReport }> {
-  return withObserver(context, async (observer, { cluster, client }) => {
-    const report = await observer.report();
-    const nodes = report.nodes.map((node) => withVersion(node, client.shared(node.address)));
-    return { clusterId: cluster.clusterId, report: { ...report, nodes: await Promise.all(nodes) } };
+  return withObserver(context, async (observer, { cluster }) => {
+    return { clusterId: cluster.clusterId, report: await observer.report() };
   });
 }
 
-/** Any node of this release asks the leaders. A comparison is safe to repeat at the next node. */
+/** Any node asks the leaders. A comparison is safe to repeat at the next node. */
 export function compareAtNodes(
   context: CommandContext,
   shard: number | null,
@@ -88,22 +80,8 @@ export function compareAtNodes(
     const addresses = cluster.nodes.map(({ address }) => address);
     const ask = (address: string) =>
       must(nodes[addresses.indexOf(address)], 'it is listed').compareReplicas(shard);
-    return firstAnswer(addresses, ask, lacksComparisons).catch((error: ThemisError) => {
-      const message = 'No node that answers can compare replicas; upgrade the nodes.';
-      throw lacksComparisons(error) ? new ThemisError(error.code, message) : error;
-    });
+    return firstAnswer(addresses, ask, () => false);
   });
-}
-
-/** Asks the node for its version, which reports of 0.1.0b lack. The call is never relayed. */
-async function withVersion(node: ReportedNode, channel: RpcChannel): Promise<ReportedNode> {
-  if (node.report === null || node.report.version !== undefined) return node;
-  try {
-    return { ...node, report: { ...node.report, version: (await statusOf(channel)).version } };
-  } catch (error) {
-    if (!isThemisError(error)) throw error;
-    return node;
-  }
 }
 
 /** Errors that are not retried: every node would return them, or a retry is unsafe. */

@@ -144,7 +144,7 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
   const target = targetOf(() => store.get());
   const health = async () => {
     const attached = await store.get();
-    // In 0.1.0b, a closed store still reports its health; asking for its size detects it.
+    // The size shows whether the other process still has the store open.
     await attached.approximateSize('a', 'b').catch(() => store.close());
     return target.health();
   };

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { rangeMark } from '../../../../src/protocols/consensus/index.js';
-import { MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
+import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
 import type { ShardComparison } from '../../../../src/store/contract/index.js';
@@ -212,25 +212,6 @@ test('a node that is down is not called equal, and leaves no quorum against anot
   await trial.plant(2, { k00007: 'w' });
   const { differences, rebuilt } = await trial.compare();
   assert.equal([differences.map(({ cause }) => cause), rebuilt], [['no-quorum'], []]);
-  await trial.store.close();
-});
-
-test('a replica of an earlier release is asked once, and is not called different', async () => {
-  const trial = await Trial.filled();
-  const hosts = trial.store.cluster.hostsOf(1);
-  const earlier = must(
-    hosts.find(({ isServing }) => !isServing),
-    'there is a follower',
-  );
-  let refusals = 0;
-  must(earlier.digests, 'it is open').expect = () => {
-    refusals++;
-    throw new ThemisError('THEMIS_CALL_UNKNOWN', 'It has no such call.');
-  };
-  const { result, uncompared } = await trial.compare();
-  assert.equal([result, uncompared.length, refusals], ['incomplete', 1, 1]);
-  assert.match(uncompared[0]?.why ?? '', /upgrade it/);
-  assert.is(trial.store.health().verdict, 'healthy');
   await trial.store.close();
 });
 

@@ -1,4 +1,5 @@
 /** What the leader of the metadata shard refuses. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DirectoryLeader } from '../../../../src/cluster/member/directory/directory-leader.js';
@@ -9,9 +10,12 @@ import type { NodeEngine } from '../../../../src/cluster/replica/index.js';
 import { metadataStoreOn } from '../../../../src/cluster/replica/metadata-port.js';
 import {
   ClusterDirectory,
+  featureLevel,
   foundingTopology,
   type Introduction,
+  inState,
   type NodeMembership,
+  raisedLevel,
 } from '../../../../src/protocols/metadata/index.js';
 import { codeOf } from '../../../../src/runtime/base/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
@@ -54,22 +58,15 @@ function leaderOf(
   });
 }
 
-test('a shard is split when all nodes are of this release, one shard at a time', async () => {
+test('a shard is split while all nodes answer, one shard at a time', async () => {
   const { store } = await openOn(newMachine());
   const directory = new ClusterDirectory(metadataStoreOn(store));
   await directory.update(() => foundingTopology(addresses, 2));
-  const old = new Set([3]);
-  const leader = leaderOf(directory, () =>
-    addresses.map((address, at): Introduction => {
-      const membership = membershipOf(at + 1);
-      const state = { address, zone: '', plan: null, heard: [], led: [], fragments: 0 };
-      return { ...state, membership, splitsShards: !old.has(at + 1) };
-    }),
-  );
+  const up = [1, 2];
+  const leader = leaderOf(directory, () => answersOf(foundingTopology(addresses, 2), up));
   const split = (shard: number) => leader.change({ kind: 'split', shard }).then(() => 'ok', codeOf);
   assert.is(await split(1), 'THEMIS_UNAVAILABLE');
-  assert.is((await directory.read()).shards.length, 3);
-  old.clear();
+  up.push(3);
   assert.is(await split(7), 'THEMIS_CONFIG_INVALID');
   assert.is(await split(1), 'ok');
   const { move, shards } = await directory.read();
@@ -79,35 +76,47 @@ test('a shard is split when all nodes are of this release, one shard at a time',
   await store.close();
 });
 
-test('five replicas begin when all nodes have the release, and keep earlier ones out', async () => {
+test('a shard has three or five replicas', async () => {
   const { store } = await openOn(newMachine());
   const directory = new ClusterDirectory(metadataStoreOn(store));
   await directory.update(() => foundingTopology(addresses, 2));
-  let levels = [2, 2, 0];
-  const leader = leaderOf(directory, () =>
-    levels.map((featureLevel, at): Introduction => {
-      const state = { zone: '', plan: null, heard: [], led: [], fragments: 0 };
-      return {
-        ...state,
-        address: `${addresses[at]}`,
-        membership: membershipOf(at + 1),
-        featureLevel,
-      };
-    }),
-  );
+  const leader = leaderOf(directory, () => []);
   const set = (replicas: number) => {
     const done = leader.change({ kind: 'replicas', replicas });
     return done.then(async () => (await directory.read()).replicasWanted, codeOf);
   };
-  const refused = [await set(3), await set(4), await set(5)];
-  assert.equal(refused, [undefined, 'THEMIS_CONFIG_INVALID', 'THEMIS_UNAVAILABLE']);
-  levels = [2, 2, 2];
-  assert.is(await set(5), 5);
-  levels = [2, 2];
-  assert.equal([await set(3), await set(5)], [3, 5], 'later changes need no answer of node 3');
-  const request = { address: 'd:1', zone: '', former: null };
-  assert.is(await leader.join(request).catch(codeOf), 'THEMIS_CONFIG_INVALID');
-  assert.is((await leader.join({ ...request, featureLevel: 2 })).replicasWanted, 5);
+  const results = [await set(3), await set(4), await set(5), await set(3)];
+  assert.equal(results, [undefined, 'THEMIS_CONFIG_INVALID', 5, 3]);
+  await store.close();
+});
+
+test('the ratchet moves once all nodes are upgraded, and keeps earlier nodes out', async () => {
+  const { store } = await openOn(newMachine());
+  const directory = new ClusterDirectory(metadataStoreOn(store));
+  const founded = foundingTopology(addresses, 2);
+  await directory.update(() => founded);
+  const answers = (...levels: number[]) =>
+    answersOf(founded, [1, 2, 3].slice(0, levels.length)).map((one, at) => {
+      return { ...one, featureLevel: levels[at] ?? 0 };
+    });
+  const [previous, own] = [featureLevel - 1, featureLevel];
+  assert.equal(raisedLevel(founded, answers(own, own, previous)), {});
+  assert.equal(raisedLevel(founded, answers(own, own)), {}, 'a node that is down counts');
+  const nodes = founded.nodes.map((one) => (one.node === 3 ? inState(one, 'LOST') : one));
+  assert.equal(raisedLevel({ ...founded, nodes }, answers(own, own)), { level: own });
+
+  const join = (featureLevel: number) => {
+    const request = { address: 'd:1', zone: '', former: null, featureLevel };
+    return leaderOf(directory, () => [])
+      .join(request)
+      .then(({ level }) => level, codeOf);
+  };
+  assert.is(await join(previous - 1), 'THEMIS_UPGRADE_NEEDED');
+  await new Promise((resolve) => {
+    const round = async () => void resolve(null);
+    leaderOf(directory, () => answers(own, own, own), membershipOf(1), round).poll();
+  });
+  assert.equal([await join(previous), await join(own)], ['THEMIS_UPGRADE_NEEDED', own]);
   await store.close();
 });
 
@@ -145,10 +154,12 @@ test('an empty folder joins as the member at its address, not as one that had it
     });
     await directory.update(() => ({ ...founded, nodes }));
     const leader = leaderOf(directory, () => []);
-    const joined = await leader.join({ address: 'shared:1', zone: '', former: null }).then(
-      ({ self }) => self,
-      (error: Error) => error.message,
-    );
+    const joined = await leader
+      .join({ address: 'shared:1', zone: '', former: null, featureLevel })
+      .then(
+        ({ self }) => self,
+        (error: Error) => error.message,
+      );
     // In the middle of a swap both are members.
     if (former.state === 'ACTIVE') assert.match(`${joined}`, 'Nodes 2 and 3 were last at shared:1');
     else assert.equal(joined, { node: 3, incarnation: 2, boot: 0 });

@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { membersOf, upkeepOf } from '../../../../src/cluster/member/directory/directory-upkeep.js';
 import {
+  featureLevel,
   foundingTopology,
   type Introduction,
   type NodeRecord,
@@ -22,6 +23,7 @@ function introductions({ nodes, shards, slots }: Topology): Introduction[] {
     address,
     zone,
     plan: null,
+    featureLevel,
     heard: [],
     led: node === 1 ? led : [],
     fragments: 0,

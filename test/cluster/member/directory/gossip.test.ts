@@ -1,11 +1,22 @@
 /** Whom a round of gossip asks in a large cluster. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Gossip } from '../../../../src/cluster/member/directory/gossip.js';
 import type { Introduction, MetadataCalls } from '../../../../src/protocols/metadata/index.js';
+import { featureLevel } from '../../../../src/protocols/metadata/index.js';
 
 function introductionOf(address: string): Introduction {
-  return { address, zone: 'z', membership: null, plan: null, heard: [], led: [], fragments: 0 };
+  return {
+    address,
+    zone: 'z',
+    membership: null,
+    plan: null,
+    heard: [],
+    led: [],
+    fragments: 0,
+    featureLevel,
+  };
 }
 
 test('a round asks its share of the nodes, and once each of those that are awaited', async () => {
@@ -22,6 +33,7 @@ test('a round asks its share of the nodes, and once each of those that are await
     links: { callsOf },
     introduction: () => introductionOf('a'),
     addresses: () => [...'bcdefgh'],
+    level: () => featureLevel,
     learn: async () => undefined,
   });
   for (const address of 'cdeg') gossip.receive(introductionOf(address));
@@ -32,26 +44,31 @@ test('a round asks its share of the nodes, and once each of those that are await
   assert.is(asked.join(''), 'de');
 });
 
-test('large values are compressed only while every node is known to read them', async () => {
-  const addresses = ['b', 'c'];
-  let nowMs = 0;
-  const away = { introduce: () => Promise.reject(new Error('away')) };
-  const gossip = new Gossip({
-    clock: { monotonicMs: () => nowMs, wallMs: () => 0 },
-    links: { callsOf: () => away as Partial<MetadataCalls> as MetadataCalls },
-    introduction: () => introductionOf('a'),
-    addresses: () => addresses,
-    learn: async () => undefined,
-  });
-  const afterAnswer = (address: string, featureLevel: number): boolean => {
-    gossip.receive({ ...introductionOf(address), featureLevel });
-    return gossip.readsCompressed;
+test('a node whose release cannot run in the cluster is refused, with the step', async () => {
+  const levels: Record<string, number> = { b: 5, c: 6, d: featureLevel + 1 };
+  let level = 6;
+  const callsOf = (address: string) => {
+    const introduce = async () => ({
+      ...introductionOf(address),
+      featureLevel: levels[address] ?? 0,
+    });
+    return { introduce } as Partial<MetadataCalls> as MetadataCalls;
   };
-  assert.equal([afterAnswer('b', 4), afterAnswer('c', 2)], [false, false]);
-  nowMs = 3_600_000;
+  const gossip = new Gossip({
+    clock: { monotonicMs: () => 0, wallMs: () => 0 },
+    links: { callsOf },
+    introduction: () => introductionOf('a'),
+    addresses: () => [...'bcd'],
+    level: () => level,
+    learn: async ({ address }) => assert.is.not(address, 'b'),
+  });
   await gossip.round();
-  assert.equal([gossip.answers.size, gossip.readsCompressed], [0, false]);
-  assert.equal([afterAnswer('c', 4), afterAnswer('b', 2)], [true, false]);
+  assert.equal([...gossip.answers.keys()], ['c', 'd']);
+  assert.match(gossip.refusals.get('b') ?? '', 'Stop all nodes and upgrade them');
+  level = featureLevel;
+  await gossip.round();
+  assert.equal([...gossip.reached], ['d']);
+  assert.match(gossip.refusals.get('c') ?? '', 'Upgrade that node');
 });
 
 test.run();

@@ -14,6 +14,7 @@ import type {
   NodeMembership,
   NodeRecord,
 } from '../../../../src/protocols/metadata/index.js';
+import { featureLevel } from '../../../../src/protocols/metadata/index.js';
 
 export interface Folder {
   readonly membership: NodeMembership;
@@ -100,6 +101,7 @@ function introductionOf(world: World, at: number): Introduction {
   const isRunning = world.processes[at]?.phase === 'running';
   return {
     address: addresses[at] as string,
+    featureLevel,
     membership,
     zone: 'z',
     led: [],

@@ -1,4 +1,5 @@
 /** Which nodes a node that starts has to meet. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -7,6 +8,7 @@ import {
   nextStep,
 } from '../../../../src/cluster/member/directory/handshake.js';
 import {
+  featureLevel,
   foundingTopology,
   type Introduction,
   type NodeMembership,
@@ -33,7 +35,14 @@ function progressOf(node: number, states: readonly NodeState[], others: readonly
     others.map((other): [string, Introduction] => {
       const address = addresses[other - 1] ?? '';
       const membership = membershipOf(other, states);
-      const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };
+      const shared = {
+        zone: 'default',
+        plan: null,
+        heard: [],
+        led: [],
+        fragments: 0,
+        featureLevel,
+      };
       return [address, { ...shared, address, membership }];
     }),
   );
@@ -69,7 +78,7 @@ test('one that joins counts the others only', () => {
 
 test('an empty folder at the address of a node, in another spelling, is no new node', () => {
   const membership = membershipOf(1, ['ACTIVE', 'ACTIVE', 'ACTIVE']);
-  const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };
+  const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0, featureLevel };
   const answers = new Map([['a:1', { ...shared, address: 'a:1', membership }]]);
   for (const address of ['C:1', 'c.:1']) {
     const step = nextStep({
@@ -89,7 +98,7 @@ test('a node that runs under the same name is met, whichever node hears it', () 
   const own = membershipOf(4, states);
   const stepAfter = (boot: number, heard: readonly number[]) => {
     const membership = { ...own, self: { ...own.self, boot } };
-    const shared = { zone: 'default', plan: null, led: [], fragments: 0 };
+    const shared = { zone: 'default', plan: null, led: [], fragments: 0, featureLevel };
     const answers = new Map([['d:1', { ...shared, address: 'd:1', heard, membership }]]);
     return nextStep({ address: 'd:2', given: [], plan: null, own, damage: null, answers });
   };
@@ -101,7 +110,7 @@ test('a node that runs under the same name is met, whichever node hears it', () 
 
 /** The next step of the node at a:1 after one answer, with the code and the words of a refusal. */
 function stepWith(state: Partial<HandshakeState>, answer: Partial<Introduction> = {}): string {
-  const empty = { plan: null, membership: null, heard: [], led: [], fragments: 0 };
+  const empty = { plan: null, membership: null, heard: [], led: [], fragments: 0, featureLevel };
   const other = { ...empty, address: 'b:1', zone: 'default', ...answer };
   const answers = new Map([[other.address, other]]);
   const shared = { address: 'a:1', given: [], plan: null, own: null, damage: null };
@@ -122,7 +131,7 @@ test('a lone node is refused if a peer that it was given is of another cluster',
 });
 
 test('an empty folder joins neither of two clusters among its peers', () => {
-  const empty = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };
+  const empty = { zone: 'default', plan: null, heard: [], led: [], fragments: 0, featureLevel };
   const answers = new Map(
     ['b:1', 'c:1'].map((address, at) => {
       const membership = { ...membershipOf(2, ['ACTIVE', 'ACTIVE']), clusterId: `0${at}` };
@@ -147,19 +156,17 @@ test('a start that cannot go on names its own cause', () => {
   assert.match(stepWith({ own: membershipOf(1, ['ACTIVE']), damage }), /CORRUPT: .* the only copy/);
 });
 
-test('founders agree on the replicas, and five need this release at all of them', () => {
+test('founders agree on the replicas', () => {
   const plan = { peers: addresses.slice(0, 2), shards: null };
   const [three, five] = [3, 5].map((replicas) => ({ plan: { ...plan, replicas } }));
-  const current = { featureLevel: 2 };
-  assert.match(stepWith({ ...three }, { ...five, ...current }), /same number of replicas\.$/);
-  assert.is(stepWith({ plan }, { ...five, ...current }), 'found');
+  assert.match(stepWith({ ...three }, { ...five }), /same number of replicas\.$/);
+  assert.is(stepWith({ plan }, { ...five }), 'found');
   assert.is(stepWith({ ...three }, { plan }), 'found');
-  assert.match(stepWith({ ...five }, { plan }), /CONFIG_INVALID: b:1 runs a release before 0\.2/);
 });
 
 test('in a cluster of unequal logs, a node may join with the size of any member', () => {
   const three = ['ACTIVE', 'ACTIVE', 'ACTIVE'] as const;
-  const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0 };
+  const shared = { zone: 'default', plan: null, heard: [], led: [], fragments: 0, featureLevel };
   const answers = new Map(
     [2, 3].map((node): [string, Introduction] => {
       const membership = { ...membershipOf(node, three), segmentBytes: node << 20 };

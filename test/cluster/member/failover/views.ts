@@ -1,5 +1,6 @@
 /** Directories and introductions of a played cluster. */
 import {
+  featureLevel,
   foundingTopology,
   type Introduction,
   type NodeRecord,
@@ -51,6 +52,7 @@ export function answersOf(
       zone,
       membership: { ...topology, ...rest, phase: 'member', self },
       plan: null,
+      featureLevel,
       heard: up,
       led,
       fragments: isSpare ? 0 : 1,

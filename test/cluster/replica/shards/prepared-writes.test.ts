@@ -36,7 +36,7 @@ import { dataRange } from '../../../../src/store/backup/restore-source.js';
 import { addEntries } from '../../../../src/store/core/index.js';
 import { ChangePageBuilder, changesGone, commandsIn } from '../../../../src/store/watch/index.js';
 
-const always: ShorteningRules = { isAllowed: () => true, loggedBytes: () => 0, reachBytes: 0 };
+const always: ShorteningRules = { isAllowed: true, loggedBytes: () => 0, reachBytes: 0 };
 const long = limits.referencedBytesMin;
 
 function commandOf(operations: readonly CommandOperation[]): Uint8Array {
@@ -145,7 +145,7 @@ test('a commit stays whole unless its own prepare is near, unchanged and readabl
   };
   let logged = 0;
   assert.ok(isShort([prepare, commit]));
-  assert.not(isShort([prepare, commit], { ...always, isAllowed: () => false }));
+  assert.not(isShort([prepare, commit], { ...always, isAllowed: false }));
   assert.not(isShort([prepare, commit], { ...always, loggedBytes: () => logged++ }));
   assert.not(isShort([prepare, abort, commit]));
   assert.not(isShort([partOf('a', long, 2).prepare, commit]));

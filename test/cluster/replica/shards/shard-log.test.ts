@@ -77,7 +77,7 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
     appliedIndex: 0,
     blockBytesMax,
     prepared: new PreparedWrites({
-      rules: { isAllowed: () => false, loggedBytes: () => 0, reachBytes: 0 },
+      rules: { isAllowed: false, loggedBytes: () => 0, reachBytes: 0 },
       entryAt: () => undefined,
       readRecord: async () => null,
       read: () => undefined,

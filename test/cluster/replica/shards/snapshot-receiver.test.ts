@@ -89,7 +89,6 @@ function world(to: FileSystem = folder()) {
   const sender: SnapshotSender = new SnapshotSender({
     ...common,
     backend: { timers: memoryTimers(clock), fileSystem: from, kernel: { kernel } } as never,
-    copiesTables: () => false,
     hasWrongRecord: () => false,
     copyRate: {} as never,
     replica: () => null,
@@ -108,7 +107,6 @@ function world(to: FileSystem = folder()) {
   const receiver = new SnapshotReceiver({
     ...common,
     backend: backend as never,
-    peersGiveRanges: () => false,
     heldIndex: () => installed.at(-1)?.index ?? 0,
     install: async (snapshot) => {
       installed.push(snapshot);

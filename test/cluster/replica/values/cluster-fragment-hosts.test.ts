@@ -66,7 +66,6 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1, isOwned = t
 
 const away = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'away'));
 
-const ofEarlierRelease = () => Promise.reject(new ThemisError('THEMIS_CALL_UNKNOWN', 'unknown'));
 const fuller = async () => ({ usedBytes: 90, capacityBytes: 100 });
 
 const table: readonly (readonly [string, Partial<FragmentNode>, string, readonly string[]])[] = [
@@ -79,7 +78,7 @@ const table: readonly (readonly [string, Partial<FragmentNode>, string, readonly
   ],
   [
     'a node need not report its space',
-    { space: ofEarlierRelease },
+    { space: away },
     'ok',
     ['read 0 at 3', 'drop 0 at 2 under 7'],
   ],

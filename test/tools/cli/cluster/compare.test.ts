@@ -3,9 +3,7 @@
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReplicaComparisons } from '../../../../src/cluster/member/compare/replica-comparisons.js';
 import { connect, open, startNode } from '../../../../src/index.js';
-import { unknownCall } from '../../../../src/network/frames/caller.js';
 import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { plant } from '../../../cluster/member/compare/planted-records.js';
@@ -83,14 +81,6 @@ test('on nodes it names the keys, and a node that is down', async () => {
     await db.close();
     assert.is((await compare(...flags)).exit, 0);
     assert.is((await compare('2', ...flags)).exit, 2);
-
-    const current = ReplicaComparisons.prototype.compare;
-    ReplicaComparisons.prototype.compare = () => Promise.reject(unknownCall('0.2.0', 1));
-    const old = await compare(...flags).finally(() => {
-      ReplicaComparisons.prototype.compare = current;
-    });
-    assert.match(old.text, 'upgrade the nodes');
-    assert.not.match(old.text, 'older client');
 
     await nodes[0].stop();
     const down = await compare('1', ...flags);

@@ -47,15 +47,14 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
   const servers: RpcServer[] = [];
   for (let node = 1; node <= count; node++) {
     const replicas = [{ shard: 1, leader: 1, appliedIndex: 7 }];
-    // As a node of 0.1.0b, whose report names neither its version nor the voters.
     const role = node === 1 ? 'leader' : 'follower';
     const groups = [{ group: 1, role, leader: 1, incarnation: 1, commit: 7, applied: 7 } as const];
     const served = new ServedNode({
-      ...{ timers: nodeTimers(), keepAlive: keepProcessAlive, engine: unused, coordinator: unused },
+      ...{ timers: nodeTimers(), engine: unused, coordinator: unused },
       ...{ identity: () => ({ clusterId, node }), serviceOf: unused, openPeer: unused },
       comparisons: unused,
       erase: unused,
-      report: () => ({ kernel: '', findings: [], groups }),
+      report: () => ({ kernel: '', version: '1.2', findings: [], groups }),
     });
     const server = await RpcServer.listen({
       host: '127.0.0.1',
