@@ -58,6 +58,11 @@ export const exceptions: readonly Exception[] = [
   },
   {
     rule: 'message',
+    subject: 'src/store/core/state/corruption-marker.ts',
+    reason: 'the first form of the marker is only a sentence',
+  },
+  {
+    rule: 'message',
     subject: 'src/storage/tables/classic-errors.ts',
     reason: 'the edge to classic-level, whose errors have no fields',
   },

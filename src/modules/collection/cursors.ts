@@ -89,7 +89,7 @@ function sealedPosition(query: CursorQuery, bytes: Buffer): CursorPosition | und
   return flagsOf(query, position) === text[0] ? position : undefined;
 }
 
-/** A checksum and the key. The checksum covers the scope, or in 0.3.0 the span; the flags seed it. */
+/** A checksum and the key. The checksum covers the scope, or else the span; the flags seed it. */
 function plainPosition(query: CursorQuery, span: StoredSpan, bytes: Buffer) {
   if (!query.takesPlain || bytes.length < checksumBytes) return undefined;
   const key = Buffer.concat([query.sorting.prefix, bytes.subarray(checksumBytes)]);

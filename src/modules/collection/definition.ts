@@ -34,7 +34,7 @@ export interface StoredShape extends Revisions {
   /** The defaults of each migration after `oldest`, as CBOR in base64. */
   readonly defaults: readonly string[];
   readonly computed: readonly string[];
-  /** Describes the migrations up to `oldest`, by number. 0.4.0 neither writes nor reads this. */
+  /** Describes the migrations up to `oldest`, by number. Absent if none were recorded. */
   readonly signatures?: Readonly<Record<number, string>> | undefined;
 }
 
@@ -60,9 +60,8 @@ const firstShape: StoredShape = { revision: 0, oldest: 0, migrated: 0, defaults:
 export const indexesMax = 64;
 
 /**
- * The oldest format that can describe a collection. 0.3.0 would compute wrong entries for paths and
- * nulls, and write old shapes; it reads the definition in every write, and refuses format 2.
- * 0.4.0 would write into a collection that is being dropped, and refuses format 3.
+ * The oldest format that can describe a collection: 2 has paths, nulls and shapes, and 3 a drop
+ * that is under way. Every write reads the definition, and refuses a format that it does not know.
  */
 function formatFor({ indexes, shape, dropId }: Omit<StoredDefinition, 'format'>): number {
   if (dropId !== undefined) return 3;

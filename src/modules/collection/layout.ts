@@ -17,7 +17,7 @@
  * The stamp is 8 random bytes, new with each write: an entry and a record with one stamp are of one
  * commit, and have one expiry. `revision` and `oldest` (record-shape.ts) always take 16 bits.
  * A migration writes `oldest` with the CBOR header of a negative number, which marks its write for
- * watches. Releases up to 0.5.0 ignore that header.
+ * watches.
  */
 import { randomFillSync } from 'node:crypto';
 import { decodeTuple, encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.js';
@@ -44,7 +44,7 @@ export interface IndexShape {
   readonly unique: boolean;
   /** Undefined leaves out a record with an empty field. */
   readonly nulls?: NullOrder | undefined;
-  /** A field with a dot is a path, unless the record has a field of that name. 0.3.0 lacks this. */
+  /** A field with a dot is a path, unless the record has a field of that name. */
   readonly hasPaths?: true | undefined;
 }
 
@@ -68,7 +68,7 @@ const stampBytes = 8;
 /** The headers of CBOR for an array of two, and for 8 bytes. */
 const header = Buffer.of(0x82, 0x48);
 export const recordStart = header.length + stampBytes;
-/** The first byte of a value with revisions: an array of four. Themis 0.3.0 refuses it. */
+/** The first byte of a value with revisions: an array of four. */
 const revisedHeader = 0x84;
 const uint16Header = 0x19;
 const negative16Header = 0x39;

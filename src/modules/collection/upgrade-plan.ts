@@ -101,7 +101,7 @@ function ownShape({ shape }: CollectionLayout, migrated: number): StoredShape {
   return { revision, oldest, migrated, computed, defaults, signatures };
 }
 
-/** Processes of Themis 0.4.0 apply stored defaults, too, and would add a field with a dot. */
+/** Stored defaults name top-level fields, so a path would add a field with a dot. */
 function checkNewStep(number: number, step: MigrationStep): void {
   const path = step.kind === 'defaults' ? Object.keys(step.defaults).find(isPath) : undefined;
   if (path === undefined) return;

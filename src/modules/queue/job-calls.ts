@@ -6,9 +6,9 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { isTime } from '../../store/writes/index.js';
 import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.js';
+import { originOf } from './failure-origin.js';
 import { firstFailedId, type JobStore, type JobTransaction } from './job-store.js';
 import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.js';
-import { legacyOrigin } from './legacy-failure.js';
 import { checkedSchedule } from './schedule.js';
 import type { AddOptions, QueueCalls } from './types.js';
 
@@ -76,8 +76,7 @@ export function queueCalls<Data>(
         const failed = await tx.in(store.failed).get(checkedId(failedId, failedIdCharactersMax));
         if (failed === undefined) return false;
         const nowMs = clock.wallMs();
-        const { dueMs = nowMs, scheduleId } =
-          failed.dueMs === undefined ? await legacyOrigin(store, tx, failed) : failed;
+        const { dueMs = nowMs, scheduleId } = await originOf(store, tx, failed);
         // The schedule keeps its own id, and several of its runs may be retried at once.
         const id = firstFailedId(failed);
         const job = { ...newJob(clock, id, nowMs, failed.priority), dueMs, scheduleId };

@@ -81,7 +81,7 @@ export async function takeStep(
   for (const slot of due) {
     const isDone = !ledger.isFull && (await wake(ledger, step, originalSlot(slot)));
     if (!isDone) result.slots.push(slot);
-    // A process of 0.3.0 leaves this copy behind when it moves a job.
+    // A stored queue may have such a copy of a job that has moved on.
     else if (slot[0] === 'tier') await tx.in(store.slots).del(slot);
   }
   await claimJobs(ledger, step, result);

@@ -3,7 +3,7 @@
  *
  *   sublevel  key            value
  *   states    [id]           JobState, as JSON
- *   states    [id, 'stop']   that of a removed job, whose id 0.3.0 must find free
+ *   states    [id, 'stop']   that of a removed job whose run has not ended
  *   states    [id, 'retry']  the id of the schedule's retried run that has a claim
  *   data      [id]           CBOR: [token, data]
  *   slots     see slots.ts   empty
@@ -46,8 +46,8 @@ export class JobStore {
   }
 
   /**
-   * The states of these ids; `slots` have led to them. A job that 0.3.0 has added beside a removed
-   * one takes its place.
+   * The states of these ids; `slots` have led to them. A job that is stored beside a removed one
+   * takes its place.
    */
   async read(
     tx: JobTransaction,
@@ -82,7 +82,7 @@ export class JobStore {
     return found;
   }
 
-  /** The id of a schedule's retried run that has a claim. A worker of 0.4.0 may have ended it. */
+  /** The id of a schedule's retried run that has a claim. That run may have ended. */
   claimedRetry(tx: JobTransaction, scheduleId: string): Promise<string | undefined> {
     return tx.in(this.states).get([scheduleId, 'retry']);
   }

@@ -10,8 +10,8 @@
  *
  * Invariants: an id has one claim at most, and only the end of its run or its expiry frees it; an
  * expired claim counts against a job only if it began as a suspect; an event of a worker changes
- * nothing when it is repeated. A claim of 0.3.0 stays in a slot `at`, where that release finds it,
- * and ends with the removal of its job, which is the only abort that its worker knows.
+ * nothing when it is repeated. A claim in a slot `at` (slots.ts) stays there, and ends with the
+ * removal of its job.
  */
 import { messageOf } from '../../runtime/base/index.js';
 import type { RunFailure } from './failure.js';
@@ -220,7 +220,7 @@ function replaced(old: JobState, job: JobState): JobState {
   return timeIn(old.slot) < timeIn(job.slot) ? earlier : own;
 }
 
-/** Of a job with a claim: whether a worker of 0.3.0 has it. */
+/** Of a job with a claim: whether it was stored before claims had slots of their own. */
 function hasOldClaim({ slot }: JobState): boolean {
   return slot[0] === 'at';
 }

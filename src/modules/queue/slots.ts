@@ -1,7 +1,7 @@
 /**
  * The keys that order the jobs of a queue. Each ends with a time, a serial number and the job's id.
  *
- *   ['at', ms, …]                 a delay ends then; in 0.3.0, also a claim
+ *   ['at', ms, …]                 a delay ends then, or a claim from before `run` existed
  *   ['ready', -priority, ms, …]   the job has waited for a worker since then
  *   ['run', ms, …]                a claim ends then
  *   ['stop', ms, …]               the claim of a removed job ends then

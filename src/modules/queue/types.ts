@@ -104,7 +104,7 @@ export interface FailedJob<Data> {
   readonly data: Data;
   readonly attempts: number;
   readonly priority: number;
-  /** When the job was first due. Absent if a worker of 0.4.0 or earlier has listed it. */
+  /** When the job was first due. Absent if the entry does not record it. */
   readonly dueMs?: number;
   /** For a run of a schedule: the `id` that the handler gets. */
   readonly scheduleId?: string;

@@ -391,7 +391,7 @@ export class DeviceSet {
     if (this.#register.ownership.isRenewable) await this.#register.renewOwnership();
   }
 
-  /** Finds the later writes of 0.3.0 and earlier, which renew no ownership. */
+  /** Finds later writes to the devices that have renewed no owner record. */
   #refuseOlderCopy({ generation }: DeviceTable, known: readonly Device[]): void {
     const { directory } = this.#deps;
     const outside = known.filter(({ path }) => !path.startsWith(`${directory}/`));

@@ -67,7 +67,7 @@ export interface DeviceRow {
   readonly role: DeviceRole;
   readonly isRebuilding: boolean;
   readonly generation: number;
-  /** See OwnerRecord. Absent without a record, and after 0.3.0 or earlier wrote the table. */
+  /** See OwnerRecord. Absent without a record, and if the table's writer knew of none. */
   readonly ownerSequence?: number;
   readonly deviceId: Uint8Array;
   readonly path: string;
@@ -179,7 +179,7 @@ function decodeTable(kernel: Kernel, copy: Uint8Array, path: string): DeviceTabl
     });
     at = pathEnd;
   }
-  // Tables of 0.1.0a have only zeros after the rows, or end there.
+  // A table may have only zeros after the rows, or end there.
   const lengthAt = at + count;
   const redundancyBytes = lengthAt + 4 <= rowsEnd ? view.getUint32(lengthAt, true) : 0;
   const redundancyEnd = lengthAt + 4 + redundancyBytes;

@@ -235,7 +235,7 @@ export class Device {
         continue;
       }
       const { source } = loaded.value;
-      // An earlier release or a crash may have left a hole.
+      // A crash may have left a hole.
       if (source === 'index') await this.#trim(loaded.value);
       const taken = this.#take(loaded.value, doubled);
       if (source === 'scan') scanned.push(taken);

@@ -1,7 +1,6 @@
 /**
  * Names the data folder that owns a folder outside it: the file `owner` of a device, and
- * `.themis-owner` in the target of a symbolic link. It is a twin file (twin-file.ts), which 0.3.0
- * and earlier ignore.
+ * `.themis-owner` in the target of a symbolic link. It is a twin file (twin-file.ts).
  *
  *   offset  size  field
  *        0     8  magic         "THEMISOW"

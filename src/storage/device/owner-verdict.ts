@@ -6,7 +6,7 @@
  * device was copied too, so that the recorded owner does not share it.
  *
  *   recorded owner     sequence in table   same folder   verdict    for example
- *   none               -                   -             unproven   a store of 0.3.0
+ *   none               -                   -             unproven   none was written yet
  *   exists elsewhere   -                   -             copy       cp -a, a snapshot
  *   -                  lower               -             outdated   a rollback
  *   -                  none                no            outdated   copied before the first blob

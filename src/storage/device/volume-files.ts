@@ -86,7 +86,7 @@ export class VolumeFiles {
     this.#folder = `${setting.path}/${volumesFolder}`;
   }
 
-  /** Lists the volumes. Removes incomplete files, and the emptied ones that 0.1.0a kept. */
+  /** Lists the volumes. Removes incomplete files, and spare volumes (volume.ts). */
   list(): VolumeListing {
     const isBare = this.#fileSystem.stat(this.#folder) === null;
     if (isBare) {
@@ -270,7 +270,7 @@ export class VolumeFiles {
 
 /**
  * Compaction deletes the fragments that an index omits, so only a scan may find a volume empty.
- * An earlier release's index of an unsealed volume counts only if it lists the first fragment.
+ * An incomplete index of an unsealed volume counts only if it lists the first fragment.
  */
 function mayOmitFragments({ end, rows, isSealed, isComplete }: VolumeIndex): boolean {
   if (rows.length === 0) return end > volumeDataOffset;

@@ -15,7 +15,7 @@
  *       64     4  rows
  *       68     4  sealed        1: nothing is appended any more
  *       72     4  CRC32C of the rows
- *       76     4  complete      1: a fragment that is not listed was deleted; 0 up to 0.5.0
+ *       76     4  complete      1: a fragment that is not listed was deleted
  *       80  4012  zero
  *     4092     4  CRC32C of bytes [0, 4092)
  *
@@ -35,7 +35,7 @@ export interface VolumeIndex {
   readonly volume: number;
   readonly end: number;
   readonly isSealed: boolean;
-  /** False up to 0.5.0, which left out the older fragments when it removed or replaced a device. */
+  /** If false, the rows may lack the fragments from before a device was removed or replaced. */
   readonly isComplete: boolean;
   readonly rows: Uint32Array;
 }

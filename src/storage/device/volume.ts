@@ -21,7 +21,7 @@
  *   0000002a.volume         volume 42
  *   0000002a.index          its fragments (volume-index.ts); only makes opening faster
  *   *.partial               half made; removed at open
- *   spare-*.volume          emptied volumes of 0.1.0a; removed at open
+ *   spare-*.volume          emptied volumes; never written, and removed at open
  *
  * A file gets its header under another name, is synced, and then renamed: a crash leaves no volume
  * with a torn header. The header is for inspection and checks; a scan uses the number in the name,

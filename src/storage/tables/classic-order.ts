@@ -1,6 +1,6 @@
 /**
  * Keeps gets right without the addon, where LevelDB may separate the versions of a key
- * (table-borders.ts), and where a release up to 0.2.0 may have done so.
+ * (table-borders.ts), and where tables of an unknown writer may have them separated.
  *
  *   before an open   stale keys are written again, into a log of LevelDB. The new version is the
  *                    first that a get finds, and replaces all others on its way down

@@ -12,8 +12,7 @@
  *                      20     8  for each frame: the offset of its end in this file, and its CRC32C
  *   then         a Snappy block for each 64 KiB of the plain segment; zeros up to an odd length
  *
- * Release 0.2.0 takes block 2 for a damaged batch. So it reports these changes as gone, and deletes
- * the file in its turn. Nothing can be torn: the file gets its name after it is synced.
+ * Nothing can be torn: the file gets its name after it is synced.
  */
 import { KiB, MiB, ThemisError, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';

@@ -8,7 +8,7 @@ export interface Identity {
   readonly clusterId: Uint8Array;
   /** 16 random bytes of this node alone. */
   readonly nodeId: Uint8Array;
-  /** The replica's group, in its state and snapshots. Absent from files of 0.1.0b. */
+  /** The replica's group, in its state and snapshots. A file that names none fits any group. */
   readonly group?: number | undefined;
 }
 

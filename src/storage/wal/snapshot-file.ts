@@ -15,7 +15,7 @@
  *       32    16  nodeId           the node that wrote it
  *       48     8  index            the state holds everything up to this record, nothing after
  *       56     8  ballot           of that record
- *       64     8  group            its number + 2; 1 in a plain store, and from 0.1.0b
+ *       64     8  group            its number + 2; 1 in a plain store, or if it is not recorded
  *       72     8  createdMs        wall clock, informational
  *       80  4012  zero
  *     4092     4  CRC32C of bytes [0, 4092)

@@ -61,7 +61,7 @@ import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js
 import { checkIdentity, type Identity, identityBytes } from './identity.js';
 
 export const superblockCopies = 4;
-/** Version 3 has the fields of version 2. Its only purpose is that 0.2.0 refuses the folder. */
+/** Version 3 has the fields of version 2, and says that the log may have short commands. */
 export const superblockVersions = { plain: 2, shortCommands: 3 } as const;
 const superblockVersion = superblockVersions.shortCommands;
 

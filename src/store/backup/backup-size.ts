@@ -15,7 +15,7 @@ import { decodeManifest, deviceBytes } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { BackupEntry } from './entry-reader.js';
 
-/** `unknown`: an earlier release has written the copy, or an update ended after a removal. */
+/** `unknown`: the copy does not record it, or an update ended after a removal. */
 export type LiveBytes = number | 'fresh' | 'unknown';
 
 /** Below 2, which leaves a margin for parity and for the rounding of file systems. */

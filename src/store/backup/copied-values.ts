@@ -3,8 +3,8 @@
  * so that the next backup copies none twice.
  *
  *   {"themis":"backup","format":1}
- *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the oldest id of the lineage, which 0.4.0 reads
- *   {"lineage":{"stores":[...],...}}                see lineage.ts; up to 0.4.0 there is none
+ *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the oldest id of the lineage
+ *   {"lineage":{"stores":[...],...}}                see lineage.ts; may be absent
  *   {"blob":4294967297,"from":"0100000001000000a1b2c3d4e5f60718"}     a line for each copy
  *   {"liveBytes":52428800,"at":1234}     see backup-size.ts; null once an update removes an entry
  *   {"complete":1234}                    the last line of a complete one, null while it changes
@@ -66,7 +66,7 @@ export class CopiedValues {
     return (await copied.#read()) ? copied : null;
   }
 
-  /** As of the last completion. A backup by 0.4.0 names only the first store that wrote it. */
+  /** As of the last completion. Without a line `lineage`, only the first store that wrote it. */
   get lineage(): Lineage {
     return this.#lineage;
   }

@@ -16,7 +16,7 @@ import { eraOf, localKeysStart, logIndexesMax } from '../../storage/state/index.
 
 export const lineageKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('lineage')]);
 
-/** A log index for each group, by its number. Null if a release up to 0.4.0 has not recorded it. */
+/** A log index for each group, by its number. Null if it was not recorded. */
 export type LogPosition = readonly number[] | null;
 
 export interface StoreState {
@@ -30,7 +30,7 @@ export interface Lineage {
   readonly stores: readonly StoreState[];
   /** Identifies the last loss, in hexadecimal. Null if the data has had none. */
   readonly loss: string | null;
-  /** False if the store may have further ancestors: releases up to 0.4.0 recorded none. */
+  /** False if the store may have further ancestors, which were not recorded. */
   readonly isComplete: boolean;
 }
 
@@ -100,9 +100,9 @@ export type BackupRelation = 'past' | 'unrelated' | 'other loss' | 'ahead';
 export function relationOf(backup: Lineage, store: Lineage): BackupRelation {
   const [writer] = backup.stores;
   const known = store.stores.find(({ id }) => id === writer?.id);
-  // A backup by 0.3.0 or earlier names no store, and a process of such a release reports no id.
+  // A backup from before stores had ids names none.
   const isNamed = writer !== undefined && store.stores.length > 0;
-  // A store that 0.4.0 has restored continues the backups of its original, whose id it lacks.
+  // A store that was restored without a lineage continues the backups of its unnamed original.
   const mayDescend = writer?.position === null && !store.isComplete;
   const isRelated = backup.stores.some(({ id }) => store.stores.some((one) => one.id === id));
   if (isNamed && !isRelated && !mayDescend) return 'unrelated';

@@ -151,7 +151,7 @@ function positionInStatus(status: StoreStatus | undefined): LogPosition {
 
 /**
  * A backup that nobody has written to is a state of the store that made it, so its own id comes
- * last. A backup by 0.4.0 has the id of that store only in its file `backup`.
+ * last. A backup without a lineage has the id of that store only in its file `backup`.
  */
 export function asBackupIfOne(files: BackgroundFiles, source: RestoreSource): RestoreSource {
   const lineage = async (): Promise<Lineage> => {

@@ -275,8 +275,8 @@ export class SharedReader {
   }
 
   /**
-   * Decodes a page. Release 0.1.0b did not log whether an expiry took effect; such an expiry is
-   * reported if the key has no value now.
+   * Decodes a page. If the log does not say whether an expiry took effect, it is reported if the
+   * key has no value now.
    */
   async #commitsOf(page: ChangePage): Promise<PageCommits> {
     const commits = [...commitsOf(page)];

@@ -134,7 +134,7 @@ export function intervalOfHex({ from, to }: HexRange): KeyInterval {
   return { from: Buffer.from(from, 'hex'), to: to === null ? null : Buffer.from(to, 'hex') };
 }
 
-/** The user keys that a THEMIS_RANGE_DAMAGED names. Releases up to 0.4.0 name none. */
+/** The user keys that a THEMIS_RANGE_DAMAGED names. */
 export function lostRangesOf(error: unknown): KeyInterval[] {
   if (!isThemisError(error, 'THEMIS_RANGE_DAMAGED')) return [];
   return (error.hints.ranges ?? []).map(intervalOfHex);

@@ -168,7 +168,7 @@ export interface MaybeInternal {
  *
  * Users cannot name reserved keys, so any call that names one is internal: probes, leases, sagas.
  * Internal work on user keys, such as a split or a backup, carries a flag instead. The flag is sent
- * in a spare bit that 0.1.0b ignores, and is never stored.
+ * in a spare bit, and is never stored.
  */
 export function asInternal<T extends object>(rangeOrOperation: T): T {
   return { ...rangeOrOperation, isInternal: true };

@@ -15,8 +15,8 @@
  *       12     4  bytes           how many they are; they end the record's value
  *   then the command (command.ts) without the omitted bytes
  *
- * The history of 0.2.0 would take it for an empty command. So a message with a short command has a
- * version that 0.2.0 refuses, and so has the superblock before a log gets its first one.
+ * A message with a short command has version 2, and the superblock gets version 3 before a log gets
+ * its first one.
  *
  * All integers are little-endian. No entry between the two writes the record, so every state that
  * is about to apply the short command has the record, with `index` as its version.

@@ -24,7 +24,7 @@
  *
  * The kind of a value is 0 for the value itself and 1 for the manifest of a blob; 2 and 3 are the
  * same for values that expire, with the time in front (`expiryBytes`). A state has format 3 once it
- * has had one of those, and format 2 before: 0.1.0a refuses 3.
+ * has had one of those, and format 2 before.
  * The version of a value is the index of the log record that wrote it; `until` is the index of the
  * one that replaced it: a reader at R sees the history record with version <= R < until.
  * Each crc is the CRC32C of the user key (none for the meta record) continued over everything

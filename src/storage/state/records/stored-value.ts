@@ -17,8 +17,8 @@ export const manifestBytesMin = blobOffset + 8;
 export const expiryBytes = 8;
 
 /**
- * The largest valid Date, in milliseconds since 1970. 0.1.0b stored later expiries, which
- * no message can encode; they are clamped to this value when read.
+ * The largest valid Date, in milliseconds since 1970. No message can encode a later expiry, so a
+ * stored one is clamped to this value when read.
  */
 export const expiresMsMax = 8.64e15;
 

@@ -33,7 +33,7 @@ interface VersionFloor {
   readonly setMs: number;
 }
 
-/** A store without a floor record may be a cluster, or a backup of a cluster by 0.1.0b. */
+/** A store without a floor record may be a cluster, or a backup of one. */
 const unrecorded: VersionFloor = { floor: 0, reach: splitReach, setMs: Date.UTC(2025, 0) };
 
 export function floorOf(record: Uint8Array | undefined): number {

@@ -163,7 +163,7 @@ export async function restorePointAt(
   };
 }
 
-/** An archive of 0.4.0 or earlier has the ids of its owners, and no lineage. */
+/** Where a base has no lineage, the ids of the archive's owners stand in for it. */
 function lineageAt({ stores, loss, base }: ArchiveMoment, head: ArchiveHeader): Lineage {
   const owners = [head.owner, ...head.fenced.toReversed()].map((id) => ({ id, position: null }));
   const isComplete = base.lineage?.isComplete ?? true;

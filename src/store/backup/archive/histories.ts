@@ -50,7 +50,7 @@ interface HistoryRecord {
   readonly segment: number;
   /** The last two are the points of that segment and of the next, which may never be written. */
   readonly points: readonly HistoryPoint[];
-  /** Whether the archive has ever had a base of this store. 0.1.0c does not record it. */
+  /** Whether the archive has ever had a base of this store. Absent if it was not recorded. */
   readonly hadBase?: boolean;
 }
 

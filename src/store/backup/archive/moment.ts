@@ -218,7 +218,7 @@ export class ArchiveMoment {
     if (nextMs === undefined || atMs - this.timeMs <= limits.archiveGapMs) return;
     // A clock has shown a time of this interval since, so it was a jump and no downtime.
     const isJump = later.some((ms) => this.timeMs < ms && ms < nextMs - limits.archiveGapMs);
-    // 0.1.0c records no gaps, so any long interval of its segments may be one.
+    // In a segment without a list of gaps, any long interval may be one.
     const isListed = header.gaps?.some(({ fromMs, toMs }) => fromMs < atMs && atMs < toMs) ?? true;
     if (isJump || isListed) this.gapEndMs = nextMs;
   }

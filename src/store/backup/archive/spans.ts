@@ -101,7 +101,7 @@ export function newestRoute(
   return origin && bases.some(({ segment }) => segment === origin.base.segment) ? origin : null;
 }
 
-/** The time to which 0.1.0c restored the archive's owner; null once that store has a base. */
+/** The time to which a restore without a span took the owner; null once that has a base. */
 export function restoredMsOf({ head, spans }: ArchiveContents): number | null {
   const restored = head?.header.restored;
   if (restored === undefined) return null;

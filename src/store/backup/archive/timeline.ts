@@ -6,7 +6,7 @@ export interface TimeSpan {
   readonly toMs: number;
 }
 
-/** Part of each segment's header. 0.1.0c writes only `timeMs`. */
+/** Part of each segment's header. An archive of format 1 may have only `timeMs`. */
 export interface Timeline {
   /** The time of the newest moment, in this segment or an earlier one. */
   readonly timeMs: number;

@@ -3,10 +3,10 @@
  *
  *   lock                          where                           lost by
  *   on the open file              macOS; Linux with the addon     release only
- *   LevelDB's, a record lock      elsewhere; Themis 0.1.0a        any close of LOCK in the process
+ *   LevelDB's, a record lock      elsewhere                       any close of LOCK in the process
  *   claim of the folder           beside LevelDB's, on Linux      release only
  *
- * The first two exclude each other, so different versions do, too. LevelDB creates files beside
+ * The first two exclude each other, with and without the addon. LevelDB creates files beside
  * LOCK before it locks. If such files exist, their process may have lost its record lock and still
  * hold its claim. So the claim is taken first, and then the files are removed.
  *

@@ -13,12 +13,11 @@
  *   | isWrongRecord | false                              |
  *   | why           | "The table 000007.ldb is missing." |
  *
- * Releases up to 0.3.0 write only the sentence, and read this form as one. A marker that a crash
- * has torn or emptied still asks for a rebuild.
+ * Any other text is the sentence `why` alone, which was the marker's first form. So a marker that a
+ * crash has torn or emptied still asks for a rebuild.
  */
 import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../../runtime/io/index.js';
-import type { StateDamage } from '../../../storage/tables/index.js';
-import { legacyDamage } from './legacy.js';
+import { type StateDamage, stateDamage } from '../../../storage/tables/index.js';
 
 const whyLengthMax = 2_000;
 /** The rebuild and the audit find any further tables again. */
@@ -40,11 +39,11 @@ export function readCorruptionMarker(
   const bytes = Buffer.alloc(Math.min(stat.bytes, markerBytesMax));
   return withFile(fileSystem, path, { access: 'read' }, (file) => {
     const text = bytes.toString('utf8', 0, readWhole(file, bytes, bytes.length, 0));
-    return decodeMarker(text) ?? legacyDamage(text);
+    return decodeJson(text) ?? decodeSentence(text);
   });
 }
 
-function decodeMarker(text: string): StateDamage | null {
+function decodeJson(text: string): StateDamage | null {
   try {
     const { cause, tables, isWrongRecord, why } = Object(JSON.parse(text));
     const hasCause = cause === 'damaged' || cause === 'unreadable';
@@ -55,6 +54,16 @@ function decodeMarker(text: string): StateDamage | null {
     if (error instanceof SyntaxError) return null;
     throw error;
   }
+}
+
+/** Its paths may contain any words, so each pattern includes the words around them. */
+function decodeSentence(why: string): StateDamage {
+  const deviceError = /: (Input\/output|I\/O) error\); |\(EIO: i\/o error, |gives an I\/O error\./;
+  return stateDamage(why, {
+    errno: deviceError.test(why) ? 'EIO' : undefined,
+    files: why.match(/\b\d{6,}\.(ldb|sst)(?=[:,)'] |'?\)|$| (is|of|or|cannot) )/g) ?? [],
+    isWrongRecord: /^The state is damaged: .* failed its check;/.test(why) || undefined,
+  });
 }
 
 /** Writes the marker durably, unless it exists. */

@@ -62,7 +62,7 @@ export const erasureTasks = {
     if (stores.exists(broken)) stores.remove(broken);
     removeAll(fileSystem, directory, (name) => name === 'aside');
     removeAll(fileSystem, `${directory}/log`, isSuperseded);
-    // LevelDB's log of the last open: up to 0.5.0 it has the bounds of compactions.
+    // LevelDB's log of the last open: it may have the bounds of compactions.
     for (const state of pathsIn(fileSystem, directory, isState)) {
       removeAll(fileSystem, state, (name) => name === 'LOG.old');
     }

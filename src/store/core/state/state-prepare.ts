@@ -164,7 +164,7 @@ function costOf(kept: Pick<NewState, 'meta' | 'flaws'>, start: StatePrepare, dep
 async function keepOrReplace(start: StatePrepare, deps: StateDeps): Promise<PreparedState> {
   const found = await examine(start, deps);
   if (found.kind === 'usable') await found.store.close();
-  // Release 0.2.0 left an empty state beside the files that it had failed to rebuild from.
+  // A failed rebuild may have left an empty state beside the files that it set aside.
   const isEmpty = found.kind === 'absent' || (found.kind === 'usable' && !found.meta.appliedIndex);
   const hasAside = isEmpty && start.alone !== undefined && hasFilesAside(start, deps);
   if (found.kind === 'usable' && !hasAside)
