@@ -7,8 +7,7 @@
  * `id` is random. `keyCheck` is null without encryption, or else derived from the key file like
  * the archive's key. `sha256` covers the other fields.
  *
- * Format 2 has envelopes of version 2. Format 1 is that of 0.1.0c, which refuses those: it gets one
- * only for an object that 0.1.0c would misread.
+ * New objects have envelopes of version 2. An archive of format 1 also has some of version 1.
  */
 
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
@@ -41,8 +40,6 @@ export interface ObjectWrite {
   readonly room?: ReusedBytes;
   /** The object is sealed meanwhile, and written only if this resolves. */
   readonly notBefore?: Promise<void>;
-  /** Whether 0.1.0c must refuse the object. */
-  readonly isNew?: boolean;
 }
 
 /** An archive before it is opened. */
@@ -136,18 +133,19 @@ export class ArchiveObjects {
   readonly isFolder: boolean;
   /** A view of this archive that reaches its objects through another store. */
   readonly through: (objects: ObjectStore) => ArchiveObjects;
-  readonly #format: number;
+  readonly #version: 1 | 2;
   readonly #envelope: ObjectEnvelope;
 
-  constructor(access: ArchiveAccess, id: string, format: number) {
+  /** `version`: of the envelopes that it writes. */
+  constructor(access: ArchiveAccess, id: string, version: 1 | 2 = 2) {
     const { location, objects, secret } = access;
     this.location = location;
     this.id = id;
     this.isEncrypted = secret !== null;
     this.store = objects;
     this.isFolder = access.isFolder === true;
-    this.through = (other) => new ArchiveObjects({ ...access, objects: other }, id, format);
-    this.#format = format;
+    this.through = (other) => new ArchiveObjects({ ...access, objects: other }, id, version);
+    this.#version = version;
     this.#envelope = new ObjectEnvelope(id, secret === null ? null : derived(secret, id, 'key'));
   }
 
@@ -165,10 +163,10 @@ export class ArchiveObjects {
       }
       if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
     }
-    const { format, id, keyCheck } = descriptorOf(location, bytes);
+    const { id, keyCheck } = descriptorOf(location, bytes);
     if (keyCheck === keyCheckOf(secret, id)) {
       const own = access.isFolder === true ? whileMounted(access, bytes) : objects;
-      return new ArchiveObjects({ ...access, objects: own }, id, format);
+      return new ArchiveObjects({ ...access, objects: own }, id);
     }
     const wrong =
       secret === null
@@ -219,14 +217,13 @@ export class ArchiveObjects {
     throw archiveCorrupt(this.location, `${name} is cut, altered or of another archive`);
   }
 
-  /** Returns the fingerprint, or null if another object has the name. 0.1.0c refuses if `isNew`. */
+  /** Returns the fingerprint, or null if another object has the name. */
   async write(
     name: string,
     contents: readonly Uint8Array[],
-    { room, notBefore, isNew = false }: ObjectWrite = {},
+    { room, notBefore }: ObjectWrite = {},
   ): Promise<string | null> {
-    const version = isNew || this.#format > 1 ? 2 : 1;
-    const sealing = this.#envelope.seal(name, contents, version, room);
+    const sealing = this.#envelope.seal(name, contents, this.#version, room);
     const [sealed] = await Promise.all([sealing, notBefore]);
     // After a lost answer, the retry finds its own object.
     const isOwn =

@@ -43,7 +43,7 @@ export interface BaseDescriptor extends BaseName {
   readonly run: StoredRun;
   /** See MomentHash. */
   readonly hash: string;
-  /** Absent in bases of 0.4.0 and earlier. */
+  /** Absent if it was not recorded; see `lineageAt`. */
   readonly lineage?: Lineage | undefined;
 }
 
@@ -186,9 +186,7 @@ async function describe(
 ): Promise<BaseDescriptor> {
   const { timeMs, ageMs, chainBytes } = header;
   const base = { segment, timeMs, ageMs, fingerprint, chainBytes, run, lineage, hash: hash.end() };
-  // The retention of 0.1.0c would remove the parts of an earlier segment.
-  const isNew = run.name !== `parts/${digitsOf(segment)}`;
-  await archive.write(baseObjectName(base), [Buffer.from(JSON.stringify(base))], { isNew });
+  await archive.write(baseObjectName(base), [Buffer.from(JSON.stringify(base))]);
   return base;
 }
 

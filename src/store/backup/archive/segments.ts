@@ -10,8 +10,8 @@
  *                 commands     as in a store's log (state/records/command.ts), one after another
  *
  * The store's state at a *moment* is a base with all commands up to the moment's end applied.
- * A *chain* is a run of segments without lost changes between them. 0.1.0c writes none of the
- * optional fields but `restored`.
+ * A *chain* is a run of segments without lost changes between them. In an archive of format 1, a
+ * segment may lack all optional fields but `restored`.
  */
 import type { ObjectWrite } from './archive-objects.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
@@ -24,7 +24,7 @@ export interface ArchiveHeader extends Timeline {
   readonly fenced: readonly string[];
   /**
    * The last restore that took over the archive: the restored time, and the segment that it wrote.
-   * `loss` is that of the restored store (lineage.ts), and absent in 0.4.0 and earlier.
+   * `loss` is that of the restored store (lineage.ts), if it was recorded.
    */
   readonly restored?:
     | { readonly timeMs: number; readonly segment: number; readonly loss?: string | null }
@@ -43,13 +43,12 @@ export interface ArchiveHeader extends Timeline {
   readonly dueMs?: number | undefined;
   /** The restorable points in time, ascending. `end` is an offset into the segment's commands. */
   readonly moments: readonly { readonly timeMs: number; readonly end: number }[];
-  /** Empty in a segment that releases the archive, or with which 0.1.0c hands it over. */
+  /** Empty in a segment that releases the archive, or, in format 1, hands it over. */
   readonly shards: readonly ShardProgress[];
   /** Bytes of commands in the chain, this segment's included. */
   readonly chainBytes: number;
   /**
    * Present while the owner has had no entry. `opening`: it has no base yet, and serves no caller.
-   * Absent in segments of 0.2.0 and earlier.
    */
   readonly unused?: 'opening' | 'open' | undefined;
   /** The newest hash of the store's own state in this chain. */
@@ -127,17 +126,13 @@ export async function appendSegment(
   head: ArchiveSegment | null,
   fields: Omit<ArchiveHeader, 'previous'>,
   commands: readonly Uint8Array[],
-  write: Omit<ObjectWrite, 'isNew'> = {},
+  write: ObjectWrite = {},
 ): Promise<ArchiveSegment | null> {
   const number = (head?.number ?? 0) + 1;
   const header = { ...fields, previous: head?.fingerprint ?? '' };
   const text = Buffer.from(`\0\0\0\0${JSON.stringify(header)}`);
   text.writeUInt32LE(text.length - 4);
-  // 0.1.0c ignores `span`. That is harmless only in a takeover that begins a chain.
-  const isTakeover = header.writer === restoreWriter && header.chain === number;
-  const isNew = header.span !== undefined && !isTakeover;
-  const name = segmentName(number);
-  const fingerprint = await archive.write(name, [text, ...commands], { ...write, isNew });
+  const fingerprint = await archive.write(segmentName(number), [text, ...commands], write);
   return fingerprint === null ? null : { number, header, fingerprint };
 }
 

@@ -1,5 +1,5 @@
 /** The invariants of archive-states.ts, and the costs of an archive, with real stores and commands. */
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
@@ -269,33 +269,6 @@ test('a restore asks or warns before it fences a running store, and release undo
     assert.equal(await stateAt(archive, null), { n: '2' });
     assert.is((await restore('agreed', 'y\n')).exit, 0);
     await running.close();
-  }));
-
-test('an archive of format 1 gets an envelope of version 2 only where 0.1.0c would misread', () =>
-  inFolder(async (at) => {
-    const archive = at('archive');
-    const fields = { format: 1, id: 'a'.repeat(32), keyCheck: null };
-    const sha256 = createHash('sha256').update(JSON.stringify(fields)).digest('hex');
-    fs.mkdirSync(archive);
-    fs.writeFileSync(`${archive}/themis-archive.json`, JSON.stringify({ ...fields, sha256 }));
-    const versions = (folder: string): number[] => {
-      const names = fs.readdirSync(`${archive}/${folder}`).sort();
-      return names.map((name) => fs.readFileSync(`${archive}/${folder}/${name}`).readUInt8(4));
-    };
-    const first = await Stepped.open(at('first'), { archive });
-    const atMs = await put(first, 'n', '1');
-    await put(first, 'n', '2');
-    await first.close();
-    await restoreTo(archive, atMs, at('second'));
-    assert.equal([...new Set([...versions('log/000000000'), ...versions('bases')])], [1]);
-    const second = await Stepped.open(at('second'), { archive });
-    for (let day = 0; day < 4; day++)
-      await second.step(dayMs + 1_000).then(() => second.archiver.job);
-    await second.close();
-    assert.equal([versions('log/000000000').at(-1), versions('bases').at(-1)], [2, 2]);
-    // This clock is behind the archive's, and the chain continues.
-    await restoreTo(archive, null, at('third'));
-    assert.is(versions('log/000000000').at(-1), 2);
   }));
 
 test('a time after the newest moment does not fall into the jump of an earlier clock', () =>
