@@ -34,8 +34,8 @@ function argumentsAt(code: string, start: number): string[] {
 const sentenceNames = ['message', 'why', 'reason', 'refusal', 'finding', 'report', 'sentence'];
 const errorText = /messageOf\([^()]*\)|String\((?:error|cause)\)/.source;
 const searches = 'includes|startsWith|endsWith|indexOf|match|matchAll|search|split';
-/** Earlier releases send only sentences, and chaos checks the words that other processes print. */
-const readsSentences = /\/legacy(?:\/|\.ts$)|^src\/tools\/chaos\//;
+/** Chaos checks the words that other processes print. */
+const readsSentences = /^src\/tools\/chaos\//;
 
 /** A sentence may contain a path or a key, and its words change with the system and the release. */
 export function checkReadMessages(tree: Tree): string[] {

@@ -51,7 +51,7 @@ for (const read of [
   "error.message === 'No locks'",
 ]) {
   const problem = 'src/a.ts:1: reads a message; give the error a code or a hint';
-  rejects(checkReadMessages, read, { 'src/a.ts': read, 'src/legacy.ts': read }, problem);
+  rejects(checkReadMessages, read, { 'src/a.ts': read, 'src/tools/chaos/a.ts': read }, problem);
 }
 accepts(checkReadMessages, 'a decision by a code', {
   'src/a.ts': "if (codes.test(refusal.code) || reason === 'abandoned') log(messageOf(error));",
