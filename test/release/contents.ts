@@ -1,6 +1,7 @@
 /**
  * The fixed contents of every store: each kind of record that a build writes, through the public
- * API alone. One build runs `fill`, the other one `verifyContents`.
+ * API alone. One build runs `fill`, the other one `verifyContents`. The packs in `folders` have
+ * these contents, so a change here means writing all of them anew.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -12,9 +13,11 @@ export type Database = Themis<string, Buffer>;
 export type Versions = Readonly<Record<string, number>>;
 
 const expiresMs = Date.UTC(2090, 0, 1);
-const smallCount = 600;
+const smallCount = 200;
 /** In the log; on the devices of a plain store; on the devices of several nodes. */
 const largeLengths = [60_000, 300_000, 1_500_000];
+/** Values repeat themselves, which keeps the packs small. A prime, so that blocks differ. */
+const periodBytes = 251;
 
 /** Incompressible bytes that depend on the key alone. */
 export function bytesOf(key: string, length: number): Buffer {
@@ -22,19 +25,20 @@ export function bytesOf(key: string, length: number): Buffer {
 }
 
 function entry(key: string, length: number): [string, Buffer] {
-  return [key, bytesOf(key, length)];
+  return [key, Buffer.alloc(length, bytesOf(key, Math.min(length, periodBytes) || 1))];
 }
 
-const small = Array.from({ length: smallCount }, (_, i) => entry(`fixed/small/${i}`, i % 400));
+const small = Array.from({ length: smallCount }, (_, i) => entry(`fixed/small/${i}`, i % 150));
 const deleted = small.filter((_, i) => i % 5 === 0).map(([key]) => key);
 const large = largeLengths.flatMap((length) => {
   return ['coded', 'mirrored'].map((prefix) => entry(`fixed/${prefix}/${length}`, length));
 });
+large.push(['fixed/incompressible', bytesOf('incompressible', 66_000)]);
 const streamed = entry('fixed/streamed', 2_200_000);
 const expiring = entry('fixed/expiring', 20);
 const replaced = entry('fixed/replaced', 30);
-const expected = new Map([...small, ...large, streamed, expiring, replaced]);
-for (const key of deleted) expected.delete(key);
+const lasting = new Map([...small, ...large, streamed, replaced]);
+for (const key of deleted) lasting.delete(key);
 
 const user = { name: 'Zoë', langs: ['日本語'] };
 const usersOf = (db: Database) => {
@@ -42,18 +46,23 @@ const usersOf = (db: Database) => {
 };
 
 export async function fill(db: Database): Promise<Versions> {
+  await fillLasting(db);
+  await db.put(...expiring, { expiresMs });
+  await db.put('fixed/expired', Buffer.from('gone'), { ttlMs: 1 });
+  return versionsOf(db);
+}
+
+/** The part of `fill` that needs no expiry, no versions and no batch over shards. */
+export async function fillLasting(db: Database): Promise<void> {
   await Promise.all(small.map(([key, value]) => db.put(key, value)));
   for (const [key, value] of large) await db.put(key, value);
   await db.putStream(streamed[0], partsOf(streamed[1]));
-  await db.batch(deleted.map((key) => ({ type: 'del', key })));
-  await db.put(replaced[0], bytesOf('an earlier value', 200_000));
+  await Promise.all(deleted.map((key) => db.del(key)));
+  await db.put(...entry(replaced[0], 200_000));
   await db.put(...replaced);
-  await db.put(...expiring, { expiresMs });
-  await db.put('fixed/expired', Buffer.from('gone'), { ttlMs: 1 });
   for (const i of [1, 2, 3]) await db.put(`fixed/cleared/${i}`, Buffer.from('gone'));
   await db.clear({ gte: 'fixed/cleared/', lt: 'fixed/cleared0' });
   await usersOf(db).put('zoe', user);
-  return versionsOf(db);
 }
 
 async function* partsOf(value: Buffer): AsyncIterable<Buffer> {
@@ -70,6 +79,16 @@ async function versionsOf(db: Database): Promise<Versions> {
 
 /** `versions` is null for a copy, whose entries have versions of their own. */
 export async function verifyContents(db: Database, versions: Versions | null): Promise<void> {
+  await verifyValues(db, new Map([...lasting, expiring]));
+  assert.equal((await db.getEntry(expiring[0]))?.expiresMs, expiresMs);
+  if (versions !== null) assert.deepEqual(await versionsOf(db), versions);
+}
+
+export function verifyLasting(db: Database): Promise<void> {
+  return verifyValues(db, lasting);
+}
+
+async function verifyValues(db: Database, expected: ReadonlyMap<string, Buffer>): Promise<void> {
   const scanned = new Map(await db.iterator({ gte: 'fixed/', lt: 'fixed0' }).all());
   const keys = [...expected.keys()];
   const unexpected = [...scanned.keys()].filter((key) => !expected.has(key));
@@ -82,9 +101,7 @@ export async function verifyContents(db: Database, versions: Versions | null): P
   const parts: Uint8Array[] = [];
   for await (const part of db.getStream(streamed[0])) parts.push(part);
   assert.ok(Buffer.concat(parts).equals(streamed[1]), 'the streamed value differs');
-  assert.equal((await db.getEntry(expiring[0]))?.expiresMs, expiresMs);
   assert.deepEqual(await usersOf(db).iterator().all(), [['zoe', user]]);
-  if (versions !== null) assert.deepEqual(await versionsOf(db), versions);
 }
 
 type Order = SagaDefinition<unknown, Record<string, unknown>, Transaction<string, Buffer>>;

@@ -6,7 +6,8 @@ import type { Queue, QueueJob } from '../../src/modules/queue/index.js';
 /** Short, because scenarios wait for the claims of killed workers. */
 export const claimMs = 2_000;
 
-const dayMs = 86_400_000;
+/** The packs in `folders` hold this job, and it must not come due. */
+const delayMs = 50 * 365 * 86_400_000;
 const dataOf = (id: string) => ({ id, at: new Date(0), cents: 300n });
 
 /** Works until the queue has only `left` jobs and schedules. */
@@ -32,7 +33,7 @@ export async function leaveJobs(queue: Queue<unknown>): Promise<void> {
   for (const id of ['first', 'removed', 'second']) await queue.add(dataOf(id), { id });
   await queue.remove('removed');
   await queue.add(dataOf('urgent'), { id: 'urgent', priority: 1 });
-  await queue.add(dataOf('delayed'), { id: 'delayed', delayMs: dayMs });
+  await queue.add(dataOf('delayed'), { id: 'delayed', delayMs });
   await queue.schedule('leap day', { cron: '0 0 29 2 *' }, dataOf('leap day'));
 }
 
@@ -44,7 +45,8 @@ export async function finishJobs(queue: Queue<unknown>): Promise<void> {
   assert.ok(await queue.retry('failed'));
   const notDue = ['delayed', 'leap day'];
   const ran: unknown[] = [];
-  await drain(queue, ({ data }) => ran.push(data), notDue.length);
+  // A leap day may have passed since the jobs were left.
+  await drain(queue, ({ id, data }) => id === 'leap day' || ran.push(data), notDue.length);
   assert.deepEqual(ran, ['urgent', 'first', 'second', 'failed'].map(dataOf));
   for (const id of notDue) assert.ok(await queue.remove(id), `${id} is missing`);
 }

@@ -10,6 +10,8 @@ import { childEnvironment } from '../runner/execute.js';
 import type { StepReply, Steps } from './application-child.js';
 import type { Build } from './builds.js';
 
+export type Program = Pick<Build, 'name' | 'command'>;
+
 const applicationProgram = fileURLToPath(new URL('./application-child.js', import.meta.url));
 /** A step that takes longer hangs. */
 const stepTimeoutMs = 120_000;
@@ -117,7 +119,7 @@ export class Application {
 }
 
 /** Runs `themis` with these words; returns its output, or rejects unless it exits with 0. */
-export async function command(build: Build, ...words: readonly string[]): Promise<string> {
+export async function command(build: Program, ...words: readonly string[]): Promise<string> {
   const child = new Child(`${build.name} command`, [build.command, ...words]);
   const code = await child.inTime(words.join(' '), child.exited);
   if (code !== 0) throw child.error(words.join(' '), `exit code ${code}`);
@@ -133,9 +135,13 @@ export class NodeProcess {
 
   /** Three nodes that have not started yet. They get the flags at every start. */
   static async three(root: string, flags: readonly string[]): Promise<NodeProcess[]> {
-    const addresses = await freeAddresses(6);
+    return NodeProcess.threeAt(await freeAddresses(6), root, flags);
+  }
+
+  /** Each node takes two of the addresses. */
+  static threeAt(addresses: readonly string[], root: string, flags: readonly string[]) {
     return [1, 2, 3].map((number) => {
-      const [address = '', http = ''] = addresses.splice(0, 2);
+      const [address = '', http = ''] = addresses.slice(2 * number - 2);
       return new NodeProcess(join(root, `n${number}`), address, http, flags);
     });
   }
@@ -148,12 +154,12 @@ export class NodeProcess {
   }
 
   /** The first start; resolves when the node is ready. */
-  found(build: Build, flags: readonly string[]): Promise<void> {
+  found(build: Program, flags: readonly string[]): Promise<void> {
     return this.#start(build, ['--listen', this.address, '--http', this.#http, ...flags]);
   }
 
   /** Starts with the settings in the node's folder; resolves when the node is ready. */
-  restart(build: Build): Promise<void> {
+  restart(build: Program): Promise<void> {
     return this.#start(build, []);
   }
 
@@ -170,7 +176,7 @@ export class NodeProcess {
     await this.#child?.end('SIGKILL');
   }
 
-  async #start(build: Build, flags: readonly string[]): Promise<void> {
+  async #start(build: Program, flags: readonly string[]): Promise<void> {
     const words = [build.command, 'node', '--dir', this.folder, ...this.#flags, ...flags];
     const child = new Child(`${build.name} node ${this.address}`, words);
     this.#child = child;

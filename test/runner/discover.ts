@@ -40,6 +40,8 @@ export const quickFiles: readonly string[] = [
   // Seeds of every simulated world but the slow one of nodes.
   ...['simulation/seeds.', 'simulation/engine/', 'simulation/values/'],
   ...['simulation/sagas/', 'simulation/transactions/'],
+  // The stores that each release has written.
+  'release/folders/folders.',
   // Power cuts.
   'crash/wal-crashes.',
   // The rules of the tree and of the manual, and the cost of this list.

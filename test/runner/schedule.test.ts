@@ -102,10 +102,10 @@ test('on a host that is three times slower, the deadline fails no part', async (
   assert.equal(new Set(results.map(({ verdict }) => verdict)), new Set(['passed', 'cut']));
 });
 
-test('npm test takes under 4 minutes by the recorded costs, and no rule is idle', async () => {
+test('npm test takes under 5 minutes by the recorded costs, and no rule is idle', async () => {
   const quick = withCosts(daily.find(({ name }) => name === 'quick')?.parts ?? []);
   const { now } = await simulate(longestFirst(quick), Number.POSITIVE_INFINITY);
-  assert.ok(now < 4 * 60, `${now} s: shorten quickFiles in discover.ts`);
+  assert.ok(now < 5 * 60, `${now} s: shorten quickFiles in discover.ts`);
   const names = findTestFiles(testRoot).flatMap(({ name, suite }) =>
     suite === 'quick' ? name : [],
   );

@@ -135,6 +135,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/run.ts',
     'test/all.ts',
     'test/coverage.ts',
+    'test/release/folders/write.ts',
     'test/simulation/nodes/counts.ts',
   ];
   const all = reach(tree, [...product, ...tests, ...scriptsOfSuites(), ...tools]);

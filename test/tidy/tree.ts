@@ -35,7 +35,8 @@ export function readTree(root: string): Tree {
     for (const entry of readdirSync(join(root, folder), { withFileTypes: true })) {
       const path = folder === '' ? entry.name : `${folder}/${entry.name}`;
       if (entry.isDirectory() && !skipped.has(entry.name)) visit(path);
-      if (entry.isFile()) files[path] = readFileSync(join(root, path), 'utf8');
+      if (entry.isFile() && !path.endsWith('.pack'))
+        files[path] = readFileSync(join(root, path), 'utf8');
     }
   };
   for (const folder of folders) if (existsSync(join(root, folder))) visit(folder);
