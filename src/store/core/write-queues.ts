@@ -225,7 +225,8 @@ export class ParkedWrites {
     for (const parked of this.#writes) {
       const { write, claim } = parked;
       if (stuck.has(write.session)) continue;
-      const ticket = write.ticket ?? claim.ticket;
+      // A former leader may have given the ticket, and no write must wait for its own claim.
+      const ticket = Math.min(write.ticket ?? claim.ticket, claim.ticket);
       if (claim.names.every((name) => this.#locks.isWritable(name, ticket))) {
         if (!take(write)) return false;
         this.#remove(parked);
@@ -268,7 +269,6 @@ export class ParkedWrites {
   }
 }
 
-/** Older routers ignore the hint `isLocked`; they reattach the session and resend its writes. */
 export function sessionHeldUp(isLocked: boolean): ThemisError {
   const message = 'A write of the session waits for a locked key; attach it, and send it again.';
   return new ThemisError('THEMIS_SESSION_GAP', message, undefined, isLocked ? { isLocked } : {});

@@ -97,6 +97,16 @@ test('who finds no room waits; order is kept, also by a small one behind a large
   assert.equal(heard, ['first ok', 'large ok', 'small ok']);
 });
 
+test('a write with the ticket of a former leader does not wait for its own claim', () => {
+  const { log, committer } = world();
+  const turn = committer.locks.claim({ keys: ['a'], spans: [] });
+  const put = { type: 'put', key: Buffer.from('a'), value: Buffer.from('v') } as const;
+  void committer.writeChecked([put], { check: () => undefined, ticket: turn.ticket + 100 });
+  const before = log.proposedIndex;
+  committer.locks.leave(turn);
+  assert.equal([log.proposedIndex - before, committer.locks.areHeld], [1, false]);
+});
+
 test('a caller may use its buffers again while its write waits', () => {
   const { log, committer } = world();
   log.room = 0;
