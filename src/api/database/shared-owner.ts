@@ -55,6 +55,7 @@ class FolderOwner implements SharedOwner {
   readonly #disconnect: () => void;
   /** By connection, the busy reports since the last report of the owner's own handle. */
   #reports = new WeakMap<object, number>();
+  #erasures = 0;
   #deadlineMs = Number.POSITIVE_INFINITY;
   #drained: Promise<void> | null = null;
   #closed: Promise<void> | null = null;
@@ -79,6 +80,13 @@ class FolderOwner implements SharedOwner {
     if (isOwn) this.#reports = new WeakMap();
     else this.#reports.set(connection, reports);
     if (!isOwn && reports === this.#job.reportsMax) this.#handOver(Number.POSITIVE_INFINITY);
+  }
+
+  /** A handle looks for its receipts from the last version that it has asked for. */
+  stayFor(erasure: Promise<void>): void {
+    const leave = () => timers.after(limits.sharedAfterErasureMs, () => this.#erasures--);
+    this.#erasures++;
+    erasure.then(leave, leave);
   }
 
   async scrape() {
@@ -124,12 +132,13 @@ class FolderOwner implements SharedOwner {
     }
   }
 
-  /** Waits for the callers' pins from before `sinceMs`, or the deadline. False at `untilMs`. */
+  /** Waits for erasures and the pins from before `sinceMs`, or the deadline. False at `untilMs`. */
   async #pinsEnd(sinceMs: number, untilMs: number): Promise<boolean> {
     do {
       await pause(timers, limits.sharedPollMs);
       const isOver = clock.monotonicMs() >= this.#deadlineMs;
-      if (isOver || !this.#store.pins.hasCallerBefore(sinceMs)) return true;
+      const isNeeded = this.#erasures > 0 || this.#store.pins.hasCallerBefore(sinceMs);
+      if (isOver || !isNeeded) return true;
     } while (clock.monotonicMs() < untilMs);
     return false;
   }

@@ -40,6 +40,8 @@ export interface SharedOwner {
   /** Called when a writer connects. True if the owner only reads, and so begins to leave. */
   yieldsToWriter(): boolean;
   noteBusy(connection: object, isOwn: boolean): void;
+  /** The owner does not leave while this erasure may drop the receipts of unanswered writes. */
+  stayFor(erasure: Promise<void>): void;
 }
 
 type QuestionHandler = (
@@ -78,7 +80,11 @@ export const questions = {
     return store.observe({ ...checkedQuestion(question), withCalls: question.withCalls === true });
   },
   takeSnapshot: (store) => store.takeSnapshot().then(() => null),
-  erase: (store) => store.erase().then(() => null),
+  erase: (store, _: Record<string, never>, { owner }) => {
+    const erasure = store.erase();
+    owner?.stayFor(erasure);
+    return erasure.then(() => null);
+  },
   compareReplicas: async (store, { shard }: { shard: number | null }) =>
     (await store.compareReplicas?.(shard)) ?? [],
   blobs: async ({ blobs: { inUse, devices } }) => ({ inUse, devices }),

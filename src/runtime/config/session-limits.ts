@@ -138,6 +138,8 @@ export const ownerCommandMs = 10_000;
 export const sharedRetryMsMax = 50;
 /** How often a shared handle asks for the version. It bounds the log that a takeover searches. */
 export const sharedVersionMs = 500;
+/** How long the owner of a shared folder stays after an erasure, until handles have a new version. */
+export const sharedAfterErasureMs = 4 * sharedVersionMs;
 /** How long the closing owner of a shared folder serves the scans and streams of other handles. */
 export const sharedLeaveMs = 300_000;
 /** How long it withholds new pins, at first and at most, and how often it checks the old pins. */
