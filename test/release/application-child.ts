@@ -1,7 +1,7 @@
 /**
  * An application on one build of Themis, which runs the steps that its parent sends.
  *
- *   node application-child.js <entry module of the build> [--modules]
+ *   node application-child.js <entry module of the build>
  */
 import assert from 'node:assert/strict';
 import { availableParallelism, loadavg } from 'node:os';
@@ -19,18 +19,10 @@ import {
   type Versions,
   verifyContents,
 } from './contents.js';
-import { blockJob, claimMs, finishJobs, leaveJobs, takeOverJob } from './jobs.js';
+import { finishJobs, leaveJobs } from './jobs.js';
 import { codeOf, type Ledger, Load, verifyLedger, writeBulk } from './load.js';
-import { type Orders, openOrders } from './orders.js';
-import {
-  addDearestProduct,
-  dearestProduct,
-  fillProducts,
-  migrateProducts,
-  readFirstPage,
-  readSecondPage,
-  verifyProducts,
-} from './products.js';
+import { openOrders } from './orders.js';
+import { fillProducts, verifyProducts } from './products.js';
 
 export type Steps = typeof steps;
 
@@ -42,11 +34,8 @@ export interface StepCall {
 export type StepReply = { readonly result: unknown } | { readonly error: string };
 
 const entry = pathToFileURL(process.argv[2] ?? '');
-const usesModules = process.argv[3] === '--modules';
 const themis: typeof Api = await import(entry.href);
-const queues: typeof Queues | null = usesModules
-  ? await import(new URL('queue.js', entry).href)
-  : null;
+const { openQueue }: typeof Queues = await import(new URL('queue.js', entry).href);
 const encoding = { valueEncoding: 'buffer' } as const;
 let db: Database;
 let load: Load;
@@ -61,23 +50,16 @@ const steps = {
   },
   close: () => db.close(),
   async fill(): Promise<Versions> {
-    if (usesModules) await despiteBusyHost(() => fillProducts(db));
+    await despiteBusyHost(() => fillProducts(db));
     return despiteBusyHost(() => fill(db));
   },
   verifyProducts: () => despiteBusyHost(() => verifyProducts(db)),
-  readFirstPage: () => readFirstPage(db),
-  readSecondPage: (cursor: string) => readSecondPage(db, cursor),
-  dearestProduct: () => dearestProduct(db),
-  addDearestProduct: () => addDearestProduct(db),
-  migrateProducts: () => migrateProducts(db),
-  leaveJobs: () => leaveJobs(queue('mails', { attemptsMax: 1 })),
-  finishJobs: () => finishJobs(queue('mails', {})),
-  blockJob: () => blockJob(queue('reports', { claimMs })),
-  takeOverJob: () => takeOverJob(queue('reports', { claimMs })),
+  leaveJobs: () => leaveJobs(openQueue(db, 'mails', { attemptsMax: 1 })),
+  finishJobs: () => finishJobs(openQueue(db, 'mails')),
   startSagas: () => startSagas(db),
   finishSagas: () => finishSagas(db),
   async startLoad(name: string): Promise<void> {
-    load = new Load(db, await orders(), name);
+    load = new Load(db, await openOrders(db, openQueue), name);
   },
   async advanceLoad(count: number): Promise<Ledger> {
     await load.advance(count);
@@ -87,44 +69,20 @@ const steps = {
   writeBulk: (name: string) => writeBulk(db, name),
   async verify(versions: Versions | null, ledger: Ledger): Promise<void> {
     await despiteBusyHost(() => verifyContents(db, versions));
-    if (usesModules) await steps.verifyProducts();
-    await despiteBusyHost(async () => verifyLedger(db, await orders(), ledger));
-  },
-  async backup(folder: string): Promise<void> {
-    await despiteBusyHost(() => db.backup(folder));
+    await steps.verifyProducts();
+    await despiteBusyHost(async () => verifyLedger(db, await openOrders(db, openQueue), ledger));
   },
   /** Waits until the archive has every write that was acknowledged before this step. */
   async awaitArchive(): Promise<void> {
     const calledMs = Date.now();
     while (((await db.info()).archive?.archivedMs ?? 0) <= calledMs) await delay(50);
   },
-  /** Returns the token. */
-  async takeLease(name: string, ttlMs: number): Promise<number> {
+  async takeLease(name: string, ttlMs: number): Promise<void> {
     lease = await db.lease(name, { ttlMs });
-    return lease.token;
   },
   /** Rejects if the lease was lost since `takeLease`. */
   async writeUnderLease(): Promise<void> {
     await db.put('leased', Buffer.from(lease.name), { lease });
-  },
-  async writeUnderToken(name: string, token: number): Promise<void> {
-    await db.put('leased', Buffer.from(name), { lease: { name, token } });
-  },
-  /** Writes the key, and returns a position of a watch just before that write. */
-  async writeAfterPosition(key: string): Promise<string> {
-    const watch = db.watch({ gte: key, lte: key });
-    const position = await watch.started();
-    await watch.close();
-    await db.put(key, Buffer.from('seen'));
-    return position;
-  },
-  async resumeWatch(key: string, since: string): Promise<void> {
-    const watch = db.watch({ gte: key, lte: key, since });
-    assertPut(await watch.next(), key);
-    await watch.close();
-  },
-  async restore(backup: string, folder: string, store: Api.ThemisOptions): Promise<void> {
-    await themis.restore(backup, folder, { store });
   },
   /** A watch delivers the writes that follow its snapshot. */
   async watch(key: string): Promise<void> {
@@ -146,19 +104,10 @@ const steps = {
     await snapshot.close();
   },
   /** Waits until all replicas vote, large values have all fragments and no transaction is open. */
-  async settle(shards: number | null): Promise<void> {
+  async settle(shards: number): Promise<void> {
     while (!(await despiteBusyHost(() => isSettled(shards)))) await delay(50);
   },
 };
-
-function queue(name: string, options: Queues.QueueOptions): Queues.Queue<unknown> {
-  assert.ok(queues !== null, 'the release has no queues');
-  return queues.openQueue(db, name, options);
-}
-
-async function orders(): Promise<Orders | null> {
-  return queues === null ? null : openOrders(db, queues.openQueue);
-}
 
 function assertPut(next: IteratorResult<Commit<string, Buffer>, undefined>, key: string): void {
   const changes = next.value?.changes.map((change) => [change.type, change.key]);
@@ -178,21 +127,17 @@ async function despiteBusyHost<T>(work: () => Promise<T>): Promise<T> {
 }
 
 function isOfBusyHost(error: unknown): boolean {
-  // Shards pause for 50 ms at most while a client of 0.1.0b takes a snapshot.
-  if (inspect(error).includes('to take a version of every shard')) return true;
   // Nodes that get too little processor time miss heartbeats, and their shards lose their leaders.
   const [runnable = 0] = loadavg();
   return codeOf(error) === 'THEMIS_UNAVAILABLE' && runnable > 2 * availableParallelism();
 }
 
-async function isSettled(shards: number | null): Promise<boolean> {
-  if (shards !== null) {
-    const { groups = [] } = await db.info();
-    const replicas = groups.flatMap((group) => group.replicas);
-    // One more group holds the metadata.
-    if (groups.length !== shards + 1) return false;
-    if (!replicas.every(({ role }) => role === 'leader' || role === 'follower')) return false;
-  }
+async function isSettled(shards: number): Promise<boolean> {
+  const { groups = [] } = await db.info();
+  const replicas = groups.flatMap((group) => group.replicas);
+  // One more group holds the metadata.
+  if (groups.length !== shards + 1) return false;
+  if (!replicas.every(({ role }) => role === 'leader' || role === 'follower')) return false;
   if ((await db.transactions.list()).length > 0) return false;
   return (await db.repair()).success;
 }

@@ -1,19 +1,20 @@
 /**
- * `npm run test:release [-- words --builds folder]`: the current build against earlier releases,
- * in real processes. Words choose the scenarios whose names contain all of them. The builds of the
- * releases are kept in the folder, by default `build/`.
+ * `npm run test:release [-- words --builds folder]`: the current build beside the previous release,
+ * in real processes. Words choose the scenarios whose names contain all of them. The build of the
+ * release is kept in the folder, by default `build/`.
  *
  * Exit code 0: at least one scenario ran and none failed. 1: otherwise. 2: no release to test with.
  */
 import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { previousRelease } from '../../src/protocols/metadata/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { totalLine } from '../runner/report.js';
-import { type Builds, findBuilds, releases } from './builds.js';
-import { nodeScenarios } from './node-scenarios.js';
+import { type Builds, currentBuild, releaseBuild } from './builds.js';
+import { releaseNamed } from './folders/catalog.js';
 import { killAll } from './processes.js';
-import { type Scenario, storeScenarios } from './store-scenarios.js';
+import { type Scenario, scenarios } from './scenarios.js';
 
 async function passes(name: string, scenario: Scenario, builds: Builds): Promise<boolean> {
   const root = temporaryFolder();
@@ -43,14 +44,12 @@ const { values, positionals } = parseArgs({
 });
 try {
   const cache = values.builds === undefined ? undefined : resolve(values.builds);
+  const release = releaseBuild(releaseNamed(previousRelease.version), cache);
+  const builds = { release, current: currentBuild() };
   const totals = { passed: 0, failed: 0, skipped: 0 };
-  for (const release of releases) {
-    const scenarios = { ...storeScenarios(release), ...nodeScenarios(release) };
-    for (const [title, scenario] of Object.entries(scenarios)) {
-      const name = `${release.name} ${title}`;
-      if (!positionals.every((word) => name.includes(word))) continue;
-      totals[(await passes(name, scenario, findBuilds(release, cache))) ? 'passed' : 'failed']++;
-    }
+  for (const [name, scenario] of Object.entries(scenarios)) {
+    if (!positionals.every((word) => name.includes(word))) continue;
+    totals[(await passes(name, scenario, builds)) ? 'passed' : 'failed']++;
   }
   console.log(totalLine(totals));
   process.exitCode = totals.failed === 0 && totals.passed > 0 ? 0 : 1;

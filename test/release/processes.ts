@@ -91,7 +91,7 @@ export class Application {
   constructor(build: Build) {
     this.#child = new Child(
       `${build.name} application`,
-      [applicationProgram, build.entry, ...(build.usesModules ? ['--modules'] : [])],
+      [applicationProgram, build.entry],
       ['ipc'],
     );
   }
@@ -107,14 +107,6 @@ export class Application {
     const [reply] = await child.whileRunning(step, replied);
     if ('error' in reply) throw child.error(step, reply.error);
     return reply.result as Awaited<ReturnType<Steps[Step]>>;
-  }
-
-  signal(name: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#child.process.kill(name);
-  }
-
-  async kill(): Promise<void> {
-    await this.#child.end('SIGKILL');
   }
 }
 

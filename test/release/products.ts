@@ -70,23 +70,3 @@ export async function readSecondPage(db: Database, cursor: string): Promise<void
   const { records } = await (await openProducts(db)).by('byMaker').page({ ...firstPage, cursor });
   assert.deepEqual(records, newestOfMaker.slice(firstPage.limit, 2 * firstPage.limit));
 }
-
-/** Builds an index that other processes do not define, unless it exists; returns the last id by it. */
-export async function dearestProduct(db: Database): Promise<number | undefined> {
-  const indexes = { ...definition.indexes, byPrice: ['cents'] } as const;
-  const products = await db.collection<Product>('products', { ...definition, indexes });
-  const { records } = await products.by('byPrice').page({ reverse: true, limit: 1 });
-  return records[0]?.id;
-}
-
-/** Returns its id. */
-export async function addDearestProduct(db: Database): Promise<number> {
-  await (await openProducts(db)).put(product(ids.later));
-  return ids.later;
-}
-
-export async function migrateProducts(db: Database): Promise<void> {
-  const migrations = { 1: { defaults: { stock: 0 } } };
-  const products = await db.collection('products', { ...definition, migrations });
-  assert.deepEqual(await products.by('byCode').get(['code-7']), { ...product(7), stock: 0 });
-}

@@ -5,9 +5,7 @@ import { sweeps } from '../crash/all-sweeps.js';
 import { alertNames } from '../deploy/files.js';
 import { simulatedBugs, testedBugs } from '../planted/catalog.js';
 import { chaosBugs } from '../planted/chaos-bugs.js';
-import { type Release, releases } from '../release/builds.js';
-import { nodeScenarios } from '../release/node-scenarios.js';
-import { storeScenarios } from '../release/store-scenarios.js';
+import { scenarios as releaseScenarios } from '../release/scenarios.js';
 import type { Profile } from '../simulation/swarm.js';
 import { withCosts } from './costs.js';
 import { findTestFiles, partsOf, type TestFile, testRoot } from './discover.js';
@@ -160,14 +158,11 @@ function operationParts(): Part[] {
   ];
 }
 
-/** Scenarios are named `<kind>: <case>`. The first part of a release also builds it. */
-function releaseParts(some: readonly Release[]): Part[] {
-  return some.flatMap((release) => {
-    const titles = Object.keys({ ...storeScenarios(release), ...nodeScenarios(release) });
-    return [...new Set(titles.map((title) => title.replace(/:.*/, '')))].map((kind) => {
-      const name = `release/${release.name}-${kind.replaceAll(' ', '-')}`;
-      return script(name, 180, ['release/main.js', release.name, `${kind}:`], heavy);
-    });
+/** One part for each kind of scenario. The first part also builds the previous release. */
+function releaseParts(): Part[] {
+  const kinds = new Set(Object.keys(releaseScenarios).map((name) => name.replace(/:.*/, '')));
+  return [...kinds].map((kind) => {
+    return script(`release/${kind}`, 180, ['release/main.js', `${kind}:`], heavy);
   });
 }
 
@@ -269,12 +264,7 @@ export function dailySuites(): Suite[] {
     { name: 'changing', parts: changingParts(), isLong: true },
     { name: 'chaos', parts: shortChaosParts(), isLong: true },
     { name: 'native', parts: sanitizerParts(), needs: [needs.compiler], isLong: true },
-    {
-      name: 'release',
-      parts: releaseParts(releases.slice(-1)),
-      needs: [needs.history],
-      isLong: true,
-    },
+    { name: 'release', parts: releaseParts(), needs: [needs.history], isLong: true },
   ];
 }
 
@@ -309,7 +299,6 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
     { name: 'native', parts: [patches], needs: [compiler] },
     { name: 'emulated', parts: [emulated], needs: [compiler, needs.simde] },
-    { name: 'release', parts: releaseParts(releases.slice(0, -1)), needs: [needs.history] },
     { name: 'windows', parts: windowsParts(), needs: [needs.wine, needs.mingw, needs.windowsNode] },
     {
       name: 'darwin',

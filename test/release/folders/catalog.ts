@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ThemisOptions } from '../../../src/index.js';
+import type { Release } from '../builds.js';
 
 /** `adds` names what no earlier release could store. */
 export const releases = [
@@ -25,6 +26,12 @@ export const releases = [
   { name: '0.4.0', commit: '3999d65980aeb4b77f25f2ead13a4dc96bf268b2', adds: ['migrations'] },
   { name: '0.5.0', commit: '92ebf6cd7964a6392f65e0b72f2570440e09f7bc', adds: [] },
 ] as const;
+
+export function releaseNamed(name: string): Release {
+  const release = releases.find((one) => one.name === name);
+  if (release === undefined) throw new RangeError(`catalog.ts lacks the release ${name}.`);
+  return release;
+}
 
 export type Feature = (typeof releases)[number]['adds'][number];
 export type Features = ReadonlySet<Feature>;

@@ -6,13 +6,12 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import { connect, open, restore, type ThemisOptions } from '../../../src/index.js';
 import { openQueue } from '../../../src/modules/queue/index.js';
 import { sessionStore } from '../../../src/modules/session/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
+import { currentBuild } from '../builds.js';
 import type { Database } from '../contents.js';
 import { codeOf } from '../load.js';
 import { command, killAll, NodeProcess } from '../processes.js';
@@ -48,10 +47,7 @@ interface Unpacked {
   readonly paths: ThemisOptions;
 }
 
-const current = {
-  name: 'current',
-  command: fileURLToPath(new URL('../../../bundle/admin/cli/main.js', import.meta.url)),
-};
+const current = currentBuild();
 const encoding = { valueEncoding: 'buffer' } as const;
 const later = ['later', Buffer.alloc(100_000, 'later')] as const;
 
@@ -149,7 +145,9 @@ async function upgradeNodes(unpacked: Unpacked): Promise<void> {
     await Promise.all(nodes.map((node) => node.restart(current)));
     const endpoints = nodes.map(({ address }) => address);
     const connecting = connect<string, Buffer>(endpoints, { insecure: true, ...encoding });
-    await using(connecting, (db) => takeOver(db, unpacked));
+    // A shard was split after the versions were noted, which has raised some.
+    const { versions: _, ...facts } = unpacked.facts;
+    await using(connecting, (db) => takeOver(db, { ...unpacked, facts }));
   } finally {
     await killAll();
     lock.close();
@@ -183,8 +181,7 @@ for (const { name } of releases) {
   const features = featuresOf(name);
   const pack = openPack(packOf(name));
   const testOn = (kind: Kind, title: string, work: (unpacked: Unpacked) => Promise<void>) => {
-    const register = testIf(pack.has(kind), `its folder in the pack: run write.js ${name}`);
-    register(`${name}, ${kind}: ${title}`, async () => {
+    test(`${name}, ${kind}: ${title}`, async () => {
       const root = temporaryFolder();
       const folder = join(root, kind);
       pack.unpack(kind, root);

@@ -3,21 +3,29 @@
  *
  *   node dist/test/release/folders/write.js [--builds folder] <release>...
  *
- * Every store is killed under load. Its pack is checked in, and folders.test.ts opens it.
+ * Every store is killed under load. Its pack is checked in, and folders.test.ts opens it. A pack
+ * that exists keeps its stores, and gets only the kinds that it lacks.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { childEnvironment } from '../../runner/execute.js';
-import { type Build, findBuilds } from '../builds.js';
+import { type Build, releaseBuild } from '../builds.js';
 import { bytesOf } from '../contents.js';
 import { command, NodeProcess } from '../processes.js';
-import { featuresOf, type Kind, kindsOf, nodeAddressesOf, packOf, releases } from './catalog.js';
-import { pack } from './pack.js';
+import {
+  featuresOf,
+  type Kind,
+  kindsOf,
+  nodeAddressesOf,
+  packOf,
+  releaseNamed,
+} from './catalog.js';
+import { openPack, pack } from './pack.js';
 
 const writerProgram = fileURLToPath(new URL('./writer-child.js', import.meta.url));
 const attemptsMax = 4;
@@ -73,15 +81,13 @@ const { values, positionals } = parseArgs({
   options: { builds: { type: 'string' } },
 });
 for (const name of positionals) {
-  const release = releases.find((one) => one.name === name);
-  if (release === undefined) throw new RangeError(`catalog.ts lacks the release ${name}.`);
-  const { release: build } = findBuilds(
-    { ...release, lacks: [] },
-    values.builds && resolve(values.builds),
-  );
+  const build = releaseBuild(releaseNamed(name), values.builds && resolve(values.builds));
   const root = temporaryFolder();
-  const kinds = kindsOf(featuresOf(name));
-  await Promise.all(kinds.map((kind) => writeUntilDone(build, kind, join(root, kind))));
+  const existing = existsSync(packOf(name)) ? openPack(packOf(name)) : null;
+  for (const kind of kindsOf(featuresOf(name))) {
+    if (existing?.has(kind)) existing.unpack(kind, root);
+    else await writeUntilDone(build, kind, join(root, kind));
+  }
   pack(root, packOf(name));
   rmSync(root, { recursive: true });
   console.log(`${packOf(name)}: ${statSync(packOf(name)).size} bytes`);

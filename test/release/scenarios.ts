@@ -1,19 +1,14 @@
-/** Clusters of `themis node` processes in which the release and the current build meet. */
+/** The current build beside the previous release: in one cluster, and on one folder. */
 import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConnectOptions, NodeHealth } from '../../src/index.js';
-import { previousRelease } from '../../src/protocols/metadata/index.js';
-import { type Build, type Builds, has, type Release } from './builds.js';
+import type { Build, Builds } from './builds.js';
+import type { Ledger } from './load.js';
 import { Application, command, NodeProcess } from './processes.js';
-import {
-  operationsPerPhase,
-  type Scenarios,
-  smallLog,
-  verifyArchive,
-  verifyCopy,
-  write,
-  writeUntilLinked,
-} from './store-scenarios.js';
+
+/** `root` is an empty folder. A scenario rejects when it fails; its caller ends the processes. */
+export type Scenario = (builds: Builds, root: string) => Promise<void>;
 
 type Transport = 'tls' | 'insecure';
 
@@ -25,16 +20,13 @@ interface Cluster {
 }
 
 const shards = 4;
+/** Operations of each writer between two events of a scenario. */
+const operationsPerPhase = 10;
 const newerClient = /This client is newer than its cluster/;
+const earlierOwner = /has the store open with an earlier Themis/;
 
-export function nodeScenarios(release: Release): Scenarios {
-  return {
-    'nodes: folders and a backup of the release, after a split': upgradeFolders,
-    ...(release.name === previousRelease.version ? besidePrevious : besideOlder),
-  };
-}
-
-const besidePrevious: Scenarios = {
+/** Each is named `<kind>: <case>`. */
+export const scenarios: Readonly<Record<string, Scenario>> = {
   'client: of the release, at current nodes, with TLS': async ({ release, current }, root) => {
     await useCluster(await found(current, root, 'tls'), release);
   },
@@ -43,13 +35,7 @@ const besidePrevious: Scenarios = {
   },
   'upgrade: node by node under load': upgradeNodeByNode,
   'upgrade: nodes catch up by snapshots of the other build': catchUpBySnapshots,
-};
-
-const besideOlder: Scenarios = {
-  'upgrade: node by node is refused': async ({ release, current }, root) => {
-    const cluster = await found(release, root, 'insecure');
-    await assert.rejects(cluster.connect(current), newerClient);
-  },
+  'folder: a current process refuses the release as its owner': refuseEarlierOwner,
 };
 
 /** Each start of a node gets the flags. */
@@ -90,39 +76,10 @@ async function useCluster(cluster: Cluster, build: Build): Promise<void> {
   assert.equal((await command(build, 'get', 'watched', ...cluster.flags)).trim(), 'seen');
 }
 
-/** Nodes and their client are killed at once, under load. */
-async function upgradeFolders({ release, current }: Builds, root: string): Promise<void> {
-  const backup = join(root, 'backup');
-  const cluster = await found(release, root, 'insecure');
-  const old = await cluster.connect(release);
-  const versions = await old.run('fill');
-  await command(release, 'shard', 'split', '1', ...cluster.flags);
-  await old.run('settle', shards + 1);
-  await old.run('startSagas');
-  await old.run('startLoad', 'release');
-  const backupLedger = await old.run('advanceLoad', operationsPerPhase);
-  await old.run('backup', backup);
-  const ledger = await old.run('advanceLoad', operationsPerPhase);
-  await Promise.all([old, ...cluster.nodes].map((process) => process.kill()));
-
-  await Promise.all(cluster.nodes.map((node) => node.restart(current)));
-  const client = await cluster.connect(current);
-  const written = { ...ledger, ...(await write(client, 'current')) };
-  await client.run('verify', versions, written);
-  await client.run('finishSagas');
-  await client.run('settle', shards + 1);
-
-  const restorer = new Application(current);
-  await restorer.run('restore', backup, join(root, 'restored'), {});
-  await verifyCopy(restorer, join(root, 'restored'), backupLedger);
-  if (has(release, 'sagas in backups')) await restorer.run('finishSagas');
-
-  // The ratchet has moved. One node is away at a time: some releases wait for a peer first.
-  for (const node of cluster.nodes) {
-    await node.kill();
-    await assert.rejects(node.restart(release), /THEMIS_FORMAT_NEWER/);
-    await node.restart(current);
-  }
+async function write(application: Application, name: string): Promise<Ledger> {
+  await application.run('startLoad', name);
+  await application.run('advanceLoad', operationsPerPhase);
+  return application.run('stopLoad');
 }
 
 async function nodesOf(cluster: Cluster, current: Build): Promise<readonly NodeHealth[]> {
@@ -184,7 +141,26 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   for (const client of [old, upgraded]) await client.run('verify', versions, ledger);
   await old.run('settle', shards);
   await upgraded.run('awaitArchive');
-  await verifyArchive(current, [archive], join(root, 'restored'), ledger);
+  await verifyArchive(current, archive, join(root, 'restored'), ledger);
+
+  // The ratchet has moved.
+  for (const node of cluster.nodes) {
+    await node.kill();
+    await assert.rejects(node.restart(release), /THEMIS_FORMAT_NEWER/);
+    await node.restart(current);
+  }
+}
+
+/** The archive has one span, and restores into `copy` with all its contents. */
+async function verifyArchive(build: Build, archive: string, copy: string, ledger: Ledger) {
+  const { spans } = JSON.parse(await command(build, 'archive', 'verify', archive, '--json'));
+  assert.equal(spans.length, 1, `the archive has a gap: ${JSON.stringify(spans)}`);
+  await command(build, 'restore', archive, '--dir', copy, '--copy');
+  const application = new Application(build);
+  await application.run('open', copy, { createIfMissing: false });
+  await application.run('verify', null, ledger);
+  await application.run('finishSagas');
+  await application.run('close');
 }
 
 /** Each client queries the collection, and runs the jobs of the other. */
@@ -199,13 +175,11 @@ async function shareModules(old: Application, upgraded: Application): Promise<vo
 /**
  * A node is away until the others have truncated their logs, installs their snapshot, and then
  * serves all reads: first a current node among those of the release, then the reverse. The current
- * nodes have linked snapshots by then, which the release cannot read.
+ * nodes have linked snapshots by then.
  */
 async function catchUpBySnapshots({ release, current }: Builds, root: string): Promise<void> {
-  const cluster = await found(release, root, 'insecure', [
-    ...['--segment-bytes', String(smallLog.segmentBytes)],
-    ...['--snapshot-log-bytes', String(smallLog.snapshotLogBytes)],
-  ]);
+  const smallLog = ['--segment-bytes', `${2 ** 20}`, '--snapshot-log-bytes', `${2 ** 17}`];
+  const cluster = await found(release, root, 'insecure', smallLog);
   const [first, second, third] = cluster.nodes;
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
   const client = await cluster.connect(release);
@@ -231,4 +205,38 @@ async function catchUpBySnapshots({ release, current }: Builds, root: string): P
   Object.assign(ledger, await writeUntilLinked(client, first.folder));
   await third.restart(release);
   await verifyAt(3);
+}
+
+/** Writes until the current build has taken a linked snapshot somewhere below the folder. */
+async function writeUntilLinked(application: Application, folder: string): Promise<Ledger> {
+  const ledger = {};
+  for (let round = 0; round < 5; round++) {
+    Object.assign(ledger, await application.run('writeBulk', `linking-${round}`));
+    if (hasLinkedSnapshot(folder)) return ledger;
+  }
+  assert.fail(`${folder} has no linked snapshot`);
+}
+
+/** Does not enter the folders of snapshots, which vanish while the store runs. */
+function hasLinkedSnapshot(folder: string): boolean {
+  return readdirSync(folder, { withFileTypes: true }).some((entry) => {
+    if (entry.name.endsWith('.linked')) return true;
+    const isLasting = entry.isDirectory() && !entry.name.includes('.');
+    return isLasting && hasLinkedSnapshot(join(folder, entry.name));
+  });
+}
+
+/** The processes of a shared folder stop together, and commands wait for that, too. */
+async function refuseEarlierOwner({ release, current }: Builds, root: string): Promise<void> {
+  const [folder, options] = [join(root, 'store'), { shared: true }];
+  const [old, next] = [new Application(release), new Application(current)];
+  await old.run('open', folder, options);
+  const versions = await old.run('fill');
+  await assert.rejects(next.run('open', folder, options), earlierOwner);
+  await assert.rejects(command(current, 'put', 'greeting', 'hello', '--dir', folder), earlierOwner);
+  const ledger = await write(old, 'old');
+  await old.run('close');
+  await next.run('open', folder, options);
+  await next.run('verify', versions, ledger);
+  await next.run('close');
 }
