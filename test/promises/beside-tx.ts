@@ -217,9 +217,59 @@ export const besideTx: Topic = {
   ),
 
   'a read that would undo a write of tx fails the transaction': async ({ db, keys: [a] }) => {
-    const append = async (tx: Transaction) => tx.put(a, `${(await db.get(a)) ?? ''}+`);
-    const twice = db.transaction((tx) => append(tx).then(() => append(tx)));
-    assert.equal([await outcome(twice), await db.get(a)], [nested, undefined]);
+    await db.put(a, '');
+    for (const [name, read] of Object.entries(reads)) {
+      const append = async (tx: Transaction) => tx.put(a, `${await read(db, a)}+`);
+      const twice = db.transaction((tx) => append(tx).then(() => append(tx)));
+      assert.equal([name, await outcome(twice), await db.get(a)], [name, nested, '']);
+    }
+  },
+
+  'a read in an update finds the updates before it': async ({ db, keys: [a] }) => {
+    const routes = { direct: <T>(call: Call<T>) => call(), fromTimer };
+    for (const [name, read] of Object.entries(reads)) {
+      for (const [route, reach] of Object.entries(routes)) {
+        await db.put(a, '');
+        const append = (value?: string) => `${value}+`;
+        const unlessStale = async (value?: string) =>
+          (await reach(() => read(db, a))) === value ? append(value) : undefined;
+        await Promise.all([append, append, unlessStale].map((change) => db.update(a, change)));
+        assert.equal([name, route, await db.get(a)], [name, route, '+++']);
+      }
+    }
+  },
+
+  'an update whose function writes its key fails, unless it returns nothing': async (trial) => {
+    const { db, keys } = trial;
+    const { records } = await layersOf(trial);
+    const [a] = keys;
+    await records.put({ id: 'a', sum: 0 });
+    const add = (tx: Transaction, first?: () => Promise<unknown>) =>
+      tx.in(records).update(['a'], async (record) => {
+        await first?.();
+        return { ...record, sum: record.sum + 1 };
+      });
+    const slips = [
+      (tx: Transaction) => add(tx, () => add(tx)),
+      (tx: Transaction) => tx.update(a, () => tx.put(a, 'inner').then(() => 'outer')),
+    ];
+    for (const slip of slips) await refused('THEMIS_CONFIG_INVALID', db.transaction<unknown>(slip));
+    await db.transaction((tx) => tx.update(a, () => tx.put(a, 'inner').then(() => undefined)));
+    assert.equal([await records.get(['a']), await db.get(a)], [{ id: 'a', sum: 0 }, 'inner']);
+  },
+
+  'a write after a read that nobody awaits is whole or fails all': async (trial) => {
+    const { db, keys } = trial;
+    const { records } = await layersOf(trial);
+    await records.put({ id: 'a', sum: 0 });
+    const ended = db.transaction(async (tx) => {
+      const view = tx.in(records);
+      void outcome(view.get(['a']).then(() => view.put({ id: 'a', sum: 1 })));
+      await tx.put(keys[0], 'v');
+    });
+    const isCommitted = (await outcome(ended)) !== 'THEMIS_TRANSACTION_ENDED';
+    const found = [await db.has(keys[0]), (await records.get(['a']))?.sum === 1];
+    assert.equal(found, [isCommitted, isCommitted]);
   },
 
   'a snapshot from before the callback stays out of the checks': marked(

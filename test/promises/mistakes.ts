@@ -188,7 +188,7 @@ const destroyed: readonly (readonly [encoding: string, values: readonly unknown[
   ['json', [new Map([[1, 2]]), { tags: [new Set([1])] }, Promise.resolve(1), Number.NaN, () => 1]],
   ['json', [{ cents: Number.NaN }, [[-Infinity]], { at: new Date(Number.NaN) }]],
   ['json', [new Blob(['v']), { file: new File(['v'], 'f') }, [new Blob(['v']).stream()]]],
-  ['json', [{ upload: Readable.from(['v']) }]],
+  ['json', [{ upload: Readable.from(['v']) }, { ids: new Set([1]).values() }]],
   ['tuple', ['a', [undefined], [Number.NaN], [{}], ['\ud800']]],
 ];
 

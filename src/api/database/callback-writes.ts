@@ -25,6 +25,8 @@ import {
 import {
   type Attempt,
   endedError,
+  isInRange,
+  keyOf,
   nameOf,
   type TransactionOperation,
   type VersionRead,
@@ -32,7 +34,7 @@ import {
 import { assert, invalid, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey, pagesOf } from '../../storage/state/index.js';
-import { checkKey, copyOf, expiryOf, type Lifetime } from '../../store/writes/index.js';
+import { checkKey, copyOf, expiryOf, isKeyList, type Lifetime } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   callOptions,
@@ -95,6 +97,8 @@ export class CallbackWrites implements RunWrites {
   #expired: Map<string, TransactionOperation> | null = null;
   /** Keys that the callback has read through the database after it had written them. */
   #readOutdated: Set<string> | null = null;
+  /** How often each key was written while an update was pending, from its first update on. */
+  #writeCounts: Map<string, number> | null = null;
 
   constructor(attempt: Attempt, clock: Clock, arbitration: LeaseArbitration) {
     this.#attempt = attempt;
@@ -223,12 +227,34 @@ export class CallbackWrites implements RunWrites {
     this.#failure ??= { error };
   }
 
-  noteStoredRead(keys: readonly Uint8Array[]): void {
-    for (const name of keys.map(nameOf)) {
-      if (!this.#lastWrites().has(name)) continue;
+  noteStoredRead(read: readonly Uint8Array[] | KeyRange): void {
+    const written = this.#lastWrites();
+    const outdated = isKeyList(read)
+      ? read.map(nameOf).filter((name) => written.has(name))
+      : [...written.keys()].filter((name) => isInRange(name, read));
+    for (const name of outdated) {
       this.#readOutdated ??= new Set();
       this.#readOutdated.add(name);
     }
+  }
+
+  /** Throws THEMIS_TRANSACTION_NESTED if a read through the database has missed a write. */
+  checkNoOutdatedRead(): void {
+    for (const name of this.#readOutdated ?? []) throw lostOwnWrite(keyOf(name));
+  }
+
+  /** Calls the function of an update. Rejects if its result would undo its own write of the key. */
+  async changed<T>(key: Uint8Array, change: () => Promise<T> | T): Promise<T> {
+    const name = nameOf(key);
+    this.#writeCounts ??= new Map();
+    const before = this.#writeCounts.get(name) ?? 0;
+    this.#writeCounts.set(name, before);
+    const value = await change();
+    if (value === undefined || this.#writeCounts.get(name) === before) return value;
+    throw invalid(
+      `The function of an update wrote ${quotedKey(key)} through tx, and its result would undo ` +
+        'that write. Make the two writes one after the other.',
+    );
   }
 
   /** Makes `finish` wait for a write, and fail if the write fails. */
@@ -307,10 +333,19 @@ export class CallbackWrites implements RunWrites {
     const stored = conditions.filter((condition) => this.#needsStoredVersion(condition));
     const visible = operations.map((operation) => this.#asRead(operation));
     this.#attempt.write(visible);
-    for (const { key, type } of visible) this.#written?.set(nameOf(key), type);
+    if (this.#written !== null || this.#writeCounts !== null) this.#note(visible);
     if (stored.length === 0) return done;
     const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
     return this.addPending(Promise.all(checks).then(() => undefined));
+  }
+
+  #note(operations: readonly TransactionOperation[]): void {
+    for (const { key, type } of operations) {
+      const name = nameOf(key);
+      this.#written?.set(name, type);
+      const count = this.#writeCounts?.get(name);
+      if (count !== undefined) this.#writeCounts?.set(name, count + 1);
+    }
   }
 
   #lastWrites(): Map<string, 'put' | 'del'> {

@@ -62,6 +62,7 @@ import { checkIncrement } from './increment-options.js';
 import { type CountOptions, countKeys } from './range-methods.js';
 
 export const readExpiry = Symbol('readExpiry');
+export const changedValue = Symbol('changedValue');
 export const soleUpdate = Symbol('soleUpdate');
 /** Key of the application's function in a callback that wraps it. */
 export const wrappedCallback = Symbol('wrappedCallback');
@@ -265,6 +266,11 @@ export class Transaction<K = string, V = string> {
     return this.#attempt.expiryOf(key);
   }
 
+  /** @internal For modules: calls the function of an update of a stored key, as `update` does. */
+  [changedValue]<T>(key: Uint8Array, change: () => Promise<T> | T): Promise<T> {
+    return this.#run.writes.changed(key, change);
+  }
+
   /** Reads after the earlier calls of these keys. */
   #read<T, Options extends NearOptions>(
     keys: K[],
@@ -346,7 +352,11 @@ export class Transaction<K = string, V = string> {
       (await this.#resuming(this.#isNoText(key(), options)));
     const value = await (call === undefined
       ? change(old)
-      : runChange(call, () => this.#run.scope.run(change, old)));
+      : this.#run.writes.changed(this.#storedKey(key(), options), () =>
+          runChange(call, () => this.#run.scope.run(change, old)),
+        ));
+    // A sole update must find the writes of the updates before it in its group.
+    if (call === undefined) this.#run.writes.checkNoOutdatedRead();
     if (value === undefined) {
       // A function that calls `tx` may have written the key itself.
       if (typeof old === 'object' && !call?.inner.length) {

@@ -5,8 +5,9 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import { nameOf } from '../../protocols/transaction/index.js';
-import { codeOf, Deferred, must } from '../../runtime/base/index.js';
+import { codeOf, Deferred, invalid, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { atEndOfTick } from '../../runtime/io/index.js';
 import { excuse } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { JoinWrite } from '../../store/writes/index.js';
@@ -133,7 +134,7 @@ export class UpdateGroups {
 
   /**
    * Runs the first updates in one transaction, and returns their number. A `change` that throws
-   * fails only its update. One that outlasts the tick is the last, so that they share no timeout.
+   * fails only its update. One that outlasts the turn is the last, so that they share no timeout.
    */
   async #commit(members: readonly WaitingUpdate[]): Promise<number> {
     let results: Promise<unknown>[] = [];
@@ -146,8 +147,8 @@ export class UpdateGroups {
         const change: ChangeValue = (value) => {
           if (own.length === 0) void this.#store.pins.nextTurn().then(() => (isLate = true));
           const result = (async () => update.change(value))();
-          own.push(result);
-          return result.catch((error: unknown) => excuse(Object(error)));
+          const changed = result.catch((error: unknown) => excuse(Object(error)));
+          return own.push(result) === 1 ? changed : withinTick(changed);
         };
         await inContextOf(context, () => update.apply(tx, change));
         if (isLate) break;
@@ -168,6 +169,15 @@ export class UpdateGroups {
     }
     return results.length;
   }
+}
+
+/** After a timer or I/O, a function could read the store unnoticed, and miss its group's writes. */
+async function withinTick<T>(changed: Promise<T>): Promise<T> {
+  let hasWaited = false;
+  atEndOfTick(() => (hasWaited = true));
+  const value = await changed;
+  if (hasWaited) throw invalid('An update that waits must run alone.');
+  return value;
 }
 
 async function runAlone({ context, result, runAlone }: WaitingUpdate): Promise<void> {

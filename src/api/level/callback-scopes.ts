@@ -19,7 +19,7 @@ import {
   type OutcomeReceiver,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { harmless, must, Waiters } from '../../runtime/base/index.js';
+import { harmless, type KeyRange, must, Waiters } from '../../runtime/base/index.js';
 import { atEndOfTick } from '../../runtime/io/index.js';
 import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
 import { type Ration, RationedContext, refill, unlimited } from './rationed-context.js';
@@ -95,8 +95,8 @@ export interface RunWrites {
   refuse(error: unknown): void;
   /** Makes the commit wait. */
   addPending(work: Promise<void>): Promise<void>;
-  /** The callback has read these keys without the run's writes. */
-  noteStoredRead(keys: readonly Uint8Array[]): void;
+  /** The callback has read these keys, or this range, without the run's writes. */
+  noteStoredRead(read: readonly Uint8Array[] | KeyRange): void;
 }
 
 interface ClosableIterator {
@@ -127,6 +127,8 @@ export class CallbackScope {
   #pendingCalls = 0;
   /** The last calls of `tx`, as far as they were writes that ended at once. */
   #lastWrites = 0;
+  /** A call began beside a pending read, so code may be running that the callback does not await. */
+  #hasBranched = false;
   #isAway = false;
   #onNoCalls: Waiters | null = null;
 
@@ -153,15 +155,20 @@ export class CallbackScope {
   }
 
   /**
-   * Resolves when the code that awaits the pending calls of `tx` has continued; null without any.
+   * Resolves when all code that awaits calls of `tx` has continued; null if there is none.
    * Callbacks often leave their last puts unawaited, and must not lose their tick for that.
    */
   whenContinued(): Promise<void> | null {
-    if (this.#pendingCalls === 0) return null;
+    const mayContinue = this.#hasBranched || this.#isReading;
+    this.#hasBranched = false;
+    if (this.#pendingCalls === 0) return mayContinue ? new Promise(atEndOfTick) : null;
     this.#onNoCalls ??= new Waiters();
     const settled = this.#onNoCalls.wait();
-    const areWrites = this.#pendingCalls <= this.#lastWrites;
-    return areWrites ? settled : settled.then(() => new Promise<void>(atEndOfTick));
+    return mayContinue ? settled.then(() => new Promise<void>(atEndOfTick)) : settled;
+  }
+
+  get #isReading(): boolean {
+    return this.#pendingCalls > this.#lastWrites;
   }
 
   /** `callback` is the application's function. */
@@ -223,8 +230,7 @@ export class CallbackScope {
    * and `db.transaction` learns of the conflict anyway.
    */
   resuming<T>(work: Promise<T>): Promise<T> {
-    this.#count(0, 1);
-    this.#lastWrites = 0;
+    this.#beginCall('read');
     const outcome = new Promise<T>((resolve, reject) => {
       work.then(
         (value) => this.#settleSoon(resolve, value),
@@ -240,8 +246,7 @@ export class CallbackScope {
 
   /** `resuming` for a result that is known. */
   resumingWith<T>(result: T, call: 'read' | 'write'): Promise<T> {
-    this.#count(0, 1);
-    this.#lastWrites = call === 'write' ? this.#lastWrites + 1 : 0;
+    this.#beginCall(call);
     return new Promise((resolve) => this.#settleSoon(resolve, result));
   }
 
@@ -269,6 +274,12 @@ export class CallbackScope {
       const refuse = () => this.attempt.getMany([]).then(() => Promise.reject(endedError()));
       Object.assign(iterator, { next: refuse, nextv: refuse, all: refuse });
     }
+  }
+
+  #beginCall(call: 'read' | 'write'): void {
+    this.#hasBranched ||= this.#isReading;
+    this.#count(0, 1);
+    this.#lastWrites = call === 'write' ? this.#lastWrites + 1 : 0;
   }
 
   #settleSoon<T>(settle: (result: T) => void, result: T): void {

@@ -28,6 +28,7 @@ export function storedReads({ attempt, writes }: CallbackScope, store: PublicSto
     getMany,
     iterate: (range) => {
       try {
+        writes.noteStoredRead(range);
         const cursor = attempt.withoutWrites(() => attempt.iterate(range));
         return new OutlastingCursor(cursor, attempt, () => store.iterate(range));
       } catch (error) {

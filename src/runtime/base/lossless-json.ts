@@ -29,11 +29,16 @@ function isLostObject(data: object): boolean {
   if (types.isDate(data)) return Number.isNaN(data.getTime());
   if ('toJSON' in data) return false;
   if (types.isMap(data) || types.isSet(data)) return data.size > 0;
-  if (isFileOrStream(data)) return true;
+  if (isFileOrStream(data) || isIterator(data)) return true;
   return types.isPromise(data) || types.isAnyArrayBuffer(data) || types.isRegExp(data);
 }
 
 function isFileOrStream(data: object): boolean {
   const tag: unknown = Reflect.get(data, Symbol.toStringTag);
   return tag === 'Blob' || tag === 'File' || tag === 'ReadableStream' || '_readableState' in data;
+}
+
+function isIterator(data: object): boolean {
+  const isIterable = Symbol.iterator in data || Symbol.asyncIterator in data;
+  return isIterable && typeof Reflect.get(data, 'next') === 'function';
 }
