@@ -11,6 +11,7 @@ import {
   type ErasureAnswer,
   type ErasureRequest,
   type ErasureStart,
+  type ErasureStep,
   erasureSteps,
   type Obstacle,
   stopsErasure,
@@ -34,23 +35,32 @@ export async function eraseNodes(erasure: ClusterErasure): Promise<Obstacle[]> {
   const obstacles: Obstacle[] = [];
   const starts = new Map<number, ErasureStart>();
   let busy: BusyValues = { written: [], used: [] };
+  const ask = async (node: ErasingNode, step: ErasureStep): Promise<ErasureAnswer[]> => {
+    const start = starts.get(node.number);
+    try {
+      const isFirst = step === 'begin' || start === undefined;
+      const answer = await (isFirst ? begin(node, erasure) : node.erase({ step, start, busy }));
+      starts.set(node.number, answer.start);
+      obstacles.push(...answer.obstacles.map((one) => ({ ...one, node: node.number })));
+      return [answer];
+    } catch (error) {
+      obstacles.push({ ...obstacleOf(error), node: node.number });
+      return [];
+    }
+  };
+  const askAll = async (step: ErasureStep) =>
+    (await Promise.all(nodes.map((node) => ask(node, step)))).flat();
   for (const step of erasureSteps) {
     if (step === 'archive') await erasure.flushArchive?.();
-    const ask = async (node: ErasingNode): Promise<ErasureAnswer[]> => {
-      const start = starts.get(node.number);
-      try {
-        const isFirst = step === 'begin' || start === undefined;
-        const answer = await (isFirst ? begin(node, erasure) : node.erase({ step, start, busy }));
-        starts.set(node.number, answer.start);
-        obstacles.push(...answer.obstacles.map((one) => ({ ...one, node: node.number })));
-        return [answer];
-      } catch (error) {
-        obstacles.push({ ...obstacleOf(error), node: node.number });
-        return [];
-      }
-    };
-    const answers = (await Promise.all(nodes.map(ask))).flat();
-    if (!obstacles.some(stopsErasure)) obstacles.push(...unaskedNodes(nodes, answers));
+    const answers = await askAll(step);
+    let members = membersIn(answers);
+    // During an election no answer has the members. The step `confirm` changes nothing.
+    await erasure.waits.until('replica', async () => {
+      const isSettled = () => members.size > 0 || obstacles.some(stopsErasure);
+      if (!isSettled()) members = membersIn(await askAll('confirm'));
+      return isSettled();
+    });
+    if (!obstacles.some(stopsErasure)) obstacles.push(...unaskedNodes(nodes, members));
     if (obstacles.some(stopsErasure)) break;
     busy = {
       written: answers.flatMap((answer) => answer.busy.written),
@@ -61,11 +71,11 @@ export async function eraseNodes(erasure: ClusterErasure): Promise<Obstacle[]> {
 }
 
 /** Only the leader of the metadata shard knows all nodes, and whether a shard is being split. */
-function unaskedNodes(
-  asked: readonly ErasingNode[],
-  answers: readonly ErasureAnswer[],
-): Obstacle[] {
-  const members = new Set(answers.flatMap((answer) => answer.members ?? []));
+function membersIn(answers: readonly ErasureAnswer[]): Set<number> {
+  return new Set(answers.flatMap((answer) => answer.members ?? []));
+}
+
+function unaskedNodes(asked: readonly ErasingNode[], members: Set<number>): Obstacle[] {
   if (members.size === 0) {
     return [{ cause: 'replica', shard: 0, why: 'The metadata shard has no leader; wait for one.' }];
   }
