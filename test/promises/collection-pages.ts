@@ -68,23 +68,27 @@ export const collectionPages: Topic = {
     assert.equal([await people.by('byMail').count(), await people.by('bySku').count()], [1, 1]);
   },
 
-  'a collection has the format of 0.3.0 while that release can keep its indexes': async ({
+  'an index of format 1 with a dot in a field gets the entries of its path': async ({
     db,
     prefix,
   }) => {
-    const format = async () => JSON.parse(String(await db.get(`!$!${prefix}`))).format;
-    const released = { name: 'old', fields: ['a.b'], unique: false, id: 'i', state: 'ready' };
-    await db.put(`!$!${prefix}`, JSON.stringify({ format: 1, key: ['id'], indexes: [released] }));
-    for (const added of [['a.b'], { fields: ['id'], nulls: 'first' }] as const) {
-      const things = await db.collection(prefix, { key: ['id'], indexes: { old: ['a.b'], added } });
-      await things.putMany([
+    for (const unique of [false, true]) {
+      const [name, old] = [prefix + unique, { fields: ['a.b'], unique } as const];
+      const format = async () => JSON.parse(String(await db.get(`!$!${name}`))).format;
+      const indexes = [{ name: 'old', ...old, id: 'i', state: 'ready' }];
+      await db.put(`!$!${name}`, JSON.stringify({ format: 1, key: ['id'], indexes }));
+      const added = { fields: ['id'], nulls: 'first' } as const;
+      const before = await db.collection(name, { key: ['id'], indexes: { added } });
+      await before.putMany([
         { id: 1, a: { b: 1 } },
         { id: 2, 'a.b': 2 },
       ]);
-      assert.equal(ids(await things.by('old').page()), [2]);
-      assert.equal([await things.by('added').count(), await format()], [2, 2]);
-      await things.dropIndex('added');
-      assert.is(await format(), 1);
+      assert.is(await format(), 2);
+      await before.dropIndex('added');
+      assert.equal([await db.count({ prefix: `!$${name}$old!` }), await format()], [1, 1]);
+      const things = await db.collection(name, { key: ['id'], indexes: { old } });
+      await before.put({ id: 3, a: { b: 3 } });
+      assert.equal([ids(await things.by('old').page()), await format()], [[1, 2, 3], 2]);
     }
   },
 

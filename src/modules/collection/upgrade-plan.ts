@@ -44,8 +44,9 @@ export function planUpgrade(
   const stored = shapeIn(found ?? {});
   const shape = wanted.keepsShape ? stored : plannedShape(layout, found);
   const named = wanted.indexes.map((index) => plannedIndex(layout, found?.indexes ?? [], index));
-  const added = named.filter((index) => !found?.indexes.includes(index));
-  const indexes = [...(found?.indexes ?? []), ...added];
+  // A named index takes the place of the stored index with its id.
+  const all = [...(found?.indexes ?? []), ...named];
+  const indexes = [...new Map(all.map((index) => [index.id, index])).values()];
   if (indexes.filter(({ state }) => state !== 'dropping').length > indexesMax)
     throw invalid(`${layout.name} would have more than ${indexesMax} indexes; drop some.`);
   const migrates = !wanted.keepsShape && shape.migrated < layout.shape.revision;
@@ -68,7 +69,9 @@ function plannedIndex(
   const [has, wants] = [stored, wanted].map(({ fields, unique, nulls }) =>
     JSON.stringify({ fields, unique, nulls }),
   );
-  if (has === wants) return stored;
+  if (has === wants && stored.hasPaths === wanted.hasPaths) return stored;
+  // An index of format 1 follows no paths. Its entries stay right, and a build adds the others.
+  if (has === wants) return { ...stored, hasPaths: true, state: 'building' };
   const advice =
     'give the new index another name, and call dropIndex when no process uses the old one';
   throw definitionChanged(layout, `has an index ${wanted.name} with ${has}; ${advice}`);

@@ -135,7 +135,8 @@ export class CollectionUpgrade {
     const plan = planUpgrade(layout, found, this.#options);
     const added = plan.builds.filter((index) => !found?.indexes.includes(index));
     // Until the last entry of a dropped index is gone, no other index can take its name.
-    if (added.some(({ name }) => found?.indexes.some((one) => one.name === name)))
+    const dropping = found?.indexes.filter(({ state }) => state === 'dropping');
+    if (added.some(({ name }) => dropping?.some((one) => one.name === name)))
       return { migrates: false, builds: [] };
     for (const { name } of added) await tx.del(layout.progressKey(name), asBuffers);
     const indexes = withState(plan.definition.indexes, obsolete, 'dropping');
