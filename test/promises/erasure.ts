@@ -193,6 +193,11 @@ const keyCopies: Record<string, (db: Themis, name: string) => Promise<() => Prom
     const stop = new AbortController();
     return () => queue.work(() => stop.abort(), { signal: stop.signal });
   },
+  'the id, input and result of a saga': async (db, name) => {
+    db.registerSaga('echo', { steps: [{ name: 'echo', run: ({ input }) => input }] });
+    await db.saga('echo', name, { id: name });
+    return () => db.sagas.delete(name);
+  },
   'the name of a lease': async (db, name) => {
     const lease = await db.lease(name, { ttlMs: 600_000 });
     return () => lease.release();

@@ -175,6 +175,15 @@ export const sagas: Topic = {
     assert.is(calls.length, 2);
   },
 
+  'only a saga that has ended can be deleted, which frees its id': async ({ db, prefix }) => {
+    const run = saga(db, prefix, { run: ({ id }) => outcome(db.sagas.delete(id)) });
+    for (const input of [1, 2]) {
+      assert.equal(await run(input), { s0: 'THEMIS_CONFIG_INVALID' });
+      for (let call = 0; call < 2; call++) await db.sagas.delete(prefix);
+      assert.is(await db.sagas.get(prefix), undefined);
+    }
+  },
+
   'the same id with another input is refused, at once or later': async ({ db, prefix }) => {
     const run = saga(db, prefix, { run: ({ input }) => input });
     const order = { item: 'tea', at: new Date(0) };

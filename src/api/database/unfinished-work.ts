@@ -16,11 +16,13 @@ import { listSagas, sagaOfSublevel } from './saga-records.js';
 export interface SagaList {
   /**
    * With `sublevels`, also the sagas of programs that use the option `sublevel`. Their ids begin
-   * with its prefix, as in `!shop!order-17`; `get` and `resume` take such ids.
+   * with its prefix, as in `!shop!order-17`; the other methods take such ids.
    */
   list(options?: SignalOptions & { readonly sublevels?: boolean }): Promise<SagaStatus[]>;
   get(id: string, options?: SignalOptions): Promise<SagaStatus | undefined>;
   resume(id: string, options?: SignalOptions): Promise<SagaStatus>;
+  /** Deletes an ended saga, so that an erasure covers it. Its id then begins a new saga. */
+  delete(id: string, options?: SignalOptions): Promise<void>;
 }
 
 export interface TransactionList {
@@ -66,6 +68,8 @@ export function sagaList(
       signalled(options, () => ask(id, (sagas, one) => sagas.get(one)).catch(throwLate)),
     resume: (id, options) =>
       signalled(options, () => ask(id, (sagas, one) => sagas.resume(one)).catch(throwLate)),
+    delete: (id, options) =>
+      signalled(options, () => ask(id, (sagas, one) => sagas.delete(one)).catch(throwLate)),
   };
 }
 

@@ -26,6 +26,7 @@ import { repeat, warnOfResumption } from './repeat.js';
 import type { SagaDatabase, SagaRecords } from './saga-database.js';
 import {
   decodeRecord,
+  endedKey,
   jsonOf,
   newRecord,
   noRunner,
@@ -161,6 +162,15 @@ export class Sagas<Tx> {
     return statusOf(record);
   }
 
+  /** Deletes the record of a saga that has ended, and so frees its id. */
+  async delete(id: string): Promise<undefined> {
+    checkName('The id of a saga', id);
+    await this.#deps.database.update(async (records) => {
+      if (await readOpen(records, id)) throw invalid(`Saga ${id} has not ended; let it end first.`);
+      records.del(endedKey(id));
+    });
+  }
+
   /**
    * Interrupts the running functions and releases their sagas, so that the next process resumes
    * them at once and does not count a crash. A saga that cannot be released in time is taken over
@@ -240,6 +250,8 @@ export class Sagas<Tx> {
         // Clone, because all callers with this id share the record.
         if (state.kind === 'completed') return structuredClone(results);
         if (!isCalled(state)) throw errorOf(record, running?.coordinator.cause);
+      } else if (running === undefined) {
+        throw invalid(`Saga ${begun.id} has ended, and was deleted before this call read its end.`);
       }
       if (this.#refusal !== null) throw this.#refusal;
       if (this.#running.has(begun.id)) continue;
