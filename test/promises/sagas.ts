@@ -376,6 +376,32 @@ export const sagas: Topic = {
     await all(checks);
   },
 
+  'a step that writes through db and fails parks its saga, and skips nothing': async (trial) => {
+    const { db, prefix } = trial;
+    const writes: Record<string, (key: string) => Promise<unknown>> = {
+      transaction: (key) => db.transaction((tx) => tx.put(key, '1')),
+      put: (key) => db.put(key, '1'),
+      batch: (key) => db.batch().put(key, '1').write(),
+      putIf: (key) => db.put(key, '1', { ifAbsent: true }),
+      update: (key) => db.update(key, () => '1'),
+      increment: (key) => db.increment(key),
+    };
+    const checks = Object.entries(writes).map(async ([name, write]) => {
+      const key = prefix + name;
+      const run = () => db.get(key).then(() => write(key).then(fail));
+      const compensate: Step['run'] = ({ transaction }) => transaction((tx) => tx.del(key));
+      const parked = saga(db, key, { run, compensate });
+      await refused('THEMIS_SAGA_PARKED', parked());
+      await db.sagas.resume(key);
+      await refused(compensated, parked());
+      assert.is(await db.get(key), '1', name);
+      await db.del(key);
+      await refused(compensated, saga(db, `${key}2`, { run, compensate: () => db.del(key) })());
+      assert.is(await db.get(key), undefined, name);
+    });
+    await all(checks);
+  },
+
   'a repeat of a step may be the first to run a transaction': async ({ db, prefix, keys: [a] }) => {
     let calls = 0;
     const run: Step['run'] = ({ transaction }) =>

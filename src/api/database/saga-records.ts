@@ -17,7 +17,13 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { type CallbackScope, levelOf, meantBy, type Sublevel } from '../level/index.js';
+import {
+  type CallbackScope,
+  levelOf,
+  meantBy,
+  observeWrites,
+  type Sublevel,
+} from '../level/index.js';
 import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
 
@@ -70,6 +76,7 @@ export function sagaDatabase<K, V>(
         },
       });
     },
+    observeWrites,
     list: (prefix) => listed(store, keyOf(prefix)),
   };
 }

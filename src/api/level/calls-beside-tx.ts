@@ -22,6 +22,7 @@ import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.j
 import { limits } from '../../runtime/config/index.js';
 import { type CallbackScope, inheritedScope, ownScope } from './callback-scopes.js';
 import { quotedKey } from './key-text.js';
+import { noteObservedWrite } from './observed-writes.js';
 import { whenStored } from './stored-reads.js';
 
 type WrittenKeys = readonly { readonly key: Uint8Array }[] | KeyRange;
@@ -39,6 +40,7 @@ export function callerScope(transactions: Transactions): CallbackScope | null {
 export function checkWriteBeside(transactions: Transactions, written: WrittenKeys): void {
   const scope = callerScope(transactions);
   if (scope !== null) refuseWrite(scope, written);
+  noteObservedWrite();
   noteInheritedWrite(inheritedScope(transactions), written);
 }
 

@@ -39,6 +39,8 @@ type CallContext<Tx> = CompensationContext<unknown, Record<string, unknown>, Tx>
 /** The transaction of one call of a step's function. */
 interface CallTransaction {
   hasBegun: boolean;
+  /** The function has begun a write or a transaction of any kind. */
+  hasWritten: boolean;
   /** Holds the transaction until it has settled and the function has awaited it. */
   readonly running: Set<Promise<unknown>>;
 }
@@ -52,8 +54,8 @@ export class Coordinator<Tx> {
   #stop: AbortController | null = null;
   /** The `turn` of the last call if it may have taken effect; null if it certainly failed. */
   #calledTurn: number | null = null;
-  /** The last call was a `run` that returned without beginning a transaction. */
-  #hasOnlyReturned = false;
+  /** Adds a note about the last call to the record, in the write of its outcome. */
+  #mark: ((record: SagaRecord) => SagaRecord) | null = null;
   #lastThrown: unknown;
   #cause: unknown;
 
@@ -128,7 +130,7 @@ export class Coordinator<Tx> {
     const step = must(this.#steps[position], 'a step');
     this.#deps.closing.check();
     const { timeoutMs } = step;
-    const { closing, timers } = this.#deps;
+    const { closing, timers, database } = this.#deps;
     const stop = new AbortController();
     const stopped = new Promise<never>((_, reject) => {
       stop.signal.addEventListener('abort', () => reject(stop.signal.reason), { once: true });
@@ -140,26 +142,44 @@ export class Coordinator<Tx> {
     });
     this.#stop = stop;
     this.#calledTurn = record.turn;
-    this.#hasOnlyReturned = false;
+    this.#mark = null;
     this.#lastThrown = undefined;
+    const own: CallTransaction = { hasBegun: false, hasWritten: false, running: new Set() };
     try {
-      const own: CallTransaction = { hasBegun: false, running: new Set() };
-      const called = callOf(kind, step, this.#contextOf(record, step, stop.signal, own));
-      const result = await Promise.race([called, stopped]);
+      const context = this.#contextOf(record, step, stop.signal, own);
+      const call = () => Promise.race([callOf(kind, step, context), stopped]);
+      const onWrite = () => {
+        own.hasWritten = true;
+      };
+      const isObserved = kind === 'running' && step.isCompensated;
+      const result = await ((isObserved && database.observeWrites?.(onWrite, call)) || call());
       // A transaction that the function has not awaited still belongs to its step.
       if (own.running.size > 0) await Promise.race([...own.running, stopped]);
-      this.#hasOnlyReturned = kind === 'running' && !own.hasBegun;
+      if (kind === 'running' && !own.hasBegun) this.#mark = withReturned;
+      else if (kind === 'compensating' && own.hasBegun && isUnsure(record, step.name))
+        return this.#parkUnsure(step.name);
       return answerOf(step.name, kind === 'running' ? result : undefined);
     } catch (error) {
       closing.check();
       const what = kind === 'running' ? step.name : `compensation of ${step.name}`;
       this.#lastThrown = error;
+      if (own.hasWritten && !own.hasBegun)
+        this.#mark = (one) => ({ ...one, unsureStep: step.name });
       return { kind: 'failed', ...storedFailure(what, error), isInDoubt: stop.signal.aborted };
     } finally {
       this.#stop = null;
       timer.cancel();
       ignore();
     }
+  }
+
+  /** The compensation's transaction has not run. Only an operator knows whether that is right. */
+  #parkUnsure(step: string): SagaEvent {
+    this.#mark = (record) => ({ ...record, unsureStep: undefined });
+    const error =
+      `${step} failed after a write through the database, so its compensation's transaction has ` +
+      'not run. Undo that write yourself, and let the step write through its own `transaction`';
+    return { kind: 'parked', error };
   }
 
   #contextOf(
@@ -251,16 +271,16 @@ export class Coordinator<Tx> {
       // An earlier attempt of this write committed, but its answer was lost.
       if (isTurnOf({ ...this.#record, turn: this.#record.turn + 1 }, record)) return record;
       if (!isTurnOf(this.#record, record)) return null;
-      const next = advance(
-        this.#hasOnlyReturned ? withReturned(record) : record,
-        this.#steps,
-        event,
-      );
+      const next = advance(this.#mark?.(record) ?? record, this.#steps, event);
       const isResult = event.kind === 'answered' && record.state.kind === 'running';
       writeRecord(records, next, isResult ? 'data' : 'notes', clock);
       return next;
     });
   }
+}
+
+function isUnsure({ unsureStep, effects }: SagaRecord, step: string): boolean {
+  return unsureStep === step && !Object.hasOwn(effects, step);
 }
 
 /** Marks the running step as having taken effect elsewhere, so that its compensation may write. */

@@ -19,6 +19,8 @@ export interface SagaDatabase<Tx> {
     ) => Promise<T>,
     options?: StepTransactionOptions,
   ): Promise<T>;
+  /** Runs a step's function, and calls `onWrite` when it begins a write or a transaction. */
+  observeWrites?<T>(onWrite: () => void, call: () => Promise<T>): Promise<T>;
   /** Records whose keys have this prefix, in key order. */
   list(prefix: string): AsyncIterable<Uint8Array>;
 }

@@ -57,6 +57,8 @@ export interface SagaRecord {
   /** Results by step name. */
   readonly results: Readonly<Record<string, unknown>>;
   readonly effects: Readonly<Record<string, Effect>>;
+  /** The step that has failed after a write through the database, which may have taken effect. */
+  readonly unsureStep?: string | undefined;
   /** Fencing token: grows with every change of state. Writes with an old token are refused. */
   readonly turn: number;
   /** The process that runs the saga; `beats` counts that process's heartbeats. */
