@@ -54,6 +54,9 @@ const clears: readonly Row[] = [
   ['clear', [{ gte: 'a', filter: () => false }], /del or batch/],
   ['clear', [{ key: 'a' }], /del or batch/],
   ['clear', [{ sublevel: undefined }], /sublevel is undefined/],
+  ['clear', [{ limit: undefined }], /limit is undefined/],
+  ['clear', [{ gte: 'a', limit: null }], /limit is null/],
+  ['clear', [{ snapshot: undefined }], /snapshot is undefined/],
   ['clear', [{ sublevel: null }], /sublevel is null/],
   ['clear', [{ prefix: 'a' }, { limit: 1 }], /one object/],
   ['clear', [{ lte: 'b', lt: 'a' }], /lt is beside lte/],
@@ -253,7 +256,7 @@ export const mistakes: Topic = {
     assert.equal(await mapped(sublevel.get), ['v']);
     assert.equal(await mapped(sublevel.getEntry), [await sublevel.getEntry('a')]);
     await mapped(sublevel.del);
-    await sublevel.clear(wrong<object>({ gt: undefined, gte: 'c', limit: undefined }));
+    await sublevel.clear(wrong<object>({ gt: undefined, gte: 'c' }));
     assert.equal(await sublevel.keys(wrong<object>({ reverse: 1, limit: null })).all(), ['b']);
     await sublevel.clear({ limit: Number.MAX_SAFE_INTEGER });
     assert.is(await sublevel.count(wrong<object>({ highWaterMarkBytes: 1 })), 0);
@@ -263,9 +266,9 @@ export const mistakes: Topic = {
     const [sublevel, seen] = [db.sublevel(prefix), [] as unknown[]];
     const see = (options: object) => void seen.push(Reflect.get(options, 'author'));
     sublevel.hooks.prewrite.add(see);
-    sublevel.on('clear', see);
+    sublevel.on('clear', (options) => see(Reflect.get(options, 'custom')));
     const options = wrong<object>({ author: 'ada' });
-    await sublevel.clear(options);
+    await sublevel.clear(wrong<object>({ custom: options }));
     await sublevel.put('a', 'v', options);
     await sublevel.update('a', () => 'v', options);
     await sublevel.batch().put('a', 'v', options).write();
@@ -273,7 +276,7 @@ export const mistakes: Topic = {
     const rows: Row[] = [
       ...ofKeys,
       ['put', ['a', 'v', { maxAge: 1 }], /mean ttlMs.*rename it/],
-      ['clear', [{ gte: 'a', olderThan: 1 }], /time into the key/],
+      ['clear', [{ gt: 5 }], /sorts keys as strings/],
     ];
     await refusesAll(rows, (call) => call(wrong(sublevel)));
     assert.is(await sublevel.get('a'), 'v');

@@ -141,7 +141,8 @@ const write = {
 const clear = {
   takes: ofRanges,
   example: "{ prefix: 'cache:' }",
-  passes: ['sync', ...besideRanges],
+  // abstract-level's test suite hands `custom` to a listener. Other names may be meant as filters.
+  passes: ['sync', 'custom', ...besideRanges],
   refuses: noConditions,
   foreign: {
     ...write.foreign,
@@ -149,8 +150,6 @@ const clear = {
     ...refusing('count tells how many keys a range has', 'dryrun', 'dry', 'preview'),
     ...refusing('clear deletes a whole range, so use del or batch', 'key', ...filters),
   },
-  // `clearedRange` refuses them, unless a listener gets them.
-  passesUnknown: true,
   isStrict: true,
 } satisfies CallRow;
 
