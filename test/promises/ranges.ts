@@ -3,18 +3,7 @@ import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Tuple } from '../../src/index.js';
-import {
-  errorOf,
-  fill,
-  large,
-  marked,
-  numbered,
-  put,
-  refused,
-  type Topic,
-  take,
-  wrong,
-} from './trial.js';
+import { fill, large, marked, numbered, put, refused, type Topic, take, wrong } from './trial.js';
 
 const names = ['a', 'b', 'b:', 'b:1', 'b:2', 'b:😀', 'b;', 'c'];
 const ofPrefix = ['b:', 'b:1', 'b:2', 'b:😀'];
@@ -161,6 +150,7 @@ export const ranges: Topic = {
       ['order', 3],
       ['order', 10],
       ['paid', new Date(5)],
+      ['zip', '1234'],
     ];
     await fill(wrong(level), wrong(stored));
     // The keys of a nested sublevel are no numbers.
@@ -172,35 +162,54 @@ export const ranges: Topic = {
       { gte: ['order', 1], lt: ['order', '9'] },
       { gte: ['paid', 0], lte: ['paid', 9] },
       { lt: ['paid', '2031'] },
-      { lt: ['paid', Infinity] },
+      { gte: ['paid', '2031-01-01T00:00:00.000Z'] },
+      { prefix: ['zip', 1234] },
       { gte: ['order', '1'], lt: ['order', Infinity] },
-      { gte: [7, 0], lt: [7, Infinity] },
-      { lt: [true] },
       { prefix: ['order', '3'] },
       { prefix: ['order'], lt: [4] },
       { gte: ['order', 0], gt: ['order', 3] },
     ];
     for (const range of slips) await refusedEverywhere(wrong(level), range);
-    assert.is(await level.count({ gte: ['a'], lt: ['z'] }), stored.length);
+    assert.is(await level.count({ gte: ['a'], lt: ['zz'] }), stored.length);
     assert.is(await level.count({ prefix: ['new'], gte: ['new', 1] }), 0);
     await level.transaction(async (tx) => {
-      await tx.put(['order', 'draft'], 'v');
-      assert.is(await tx.count({ prefix: ['order'], gte: ['order', 'a'], lt: ['order', 'z'] }), 1);
+      await tx.put(['order', '5'], 'stray');
+      assert.is(await tx.count({ gte: ['order', '1'], lt: ['order', '9'] }), 1);
     });
+    // A stray key of the bound's type does not let the range select the other type.
+    await refusedEverywhere(wrong(level), { prefix: ['order'], gte: ['order', '4'] });
+    assert.is(await level.count({ prefix: ['order'], gte: ['order', 4] }), 1);
+    await level.put(['zip', 1234], 'stray');
+    await refusedEverywhere(wrong(level), { prefix: ['zip'], lt: ['zip', 2000] });
   },
 
-  'a range of numbers with an infinite end passes other types': async ({ db, prefix, own }) => {
-    const level = db.sublevel(prefix, { keyEncoding: 'tuple' });
-    await level.put(['room', 'topic'], 'v');
-    for (const [low, high] of [[0, Infinity] as const, [-Infinity, 9] as const]) {
-      const range = { gte: ['room', low], lte: ['room', high] };
-      await own(level.watch(range)).started();
-      await level.clear(range);
-      assert.equal(await level.keys(range).all(), []);
-      assert.is(await level.transaction((tx) => tx.count(range)), 0);
+  'tuples may mix types, and a scan continues from any of its keys': async ({ db, prefix }) => {
+    const level = db.sublevel<unknown, string>(prefix, { keyEncoding: 'tuple' });
+    await fill(
+      wrong(level),
+      wrong([
+        ['room', 'topic'],
+        ['user', 7],
+      ]),
+    );
+    const counts: readonly (readonly [range: object, count: number])[] = [
+      [{ prefix: ['room', 7] }, 0],
+      [{ prefix: ['room'], gte: ['room', 0] }, 0],
+      [{ gte: ['room'], lt: ['room', Infinity] }, 1],
+      [{ prefix: ['user', 'settings'] }, 0],
+      [{ prefix: ['user'], gt: ['user', 'deleted'] }, 1],
+      [{ lt: [true] }, 2],
+    ];
+    for (const [range, count] of counts) {
+      assert.is(await level.count(range), count, JSON.stringify(range));
     }
-    assert.is(await level.count(), 1);
-    assert.match((await errorOf(level.count({ gte: ['room', 0] }))).message, 'infinite');
+    const mixed = [Buffer.of(1), '4', 'a', 4n, 4, true, new Date(4)].map((part) => ['any', part]);
+    await fill(wrong(level), wrong(mixed));
+    for (const [at, key] of mixed.entries()) {
+      assert.equal(await level.keys({ prefix: ['any'], gt: key }).all(), mixed.slice(at + 1));
+      assert.equal(await level.keys({ prefix: ['any'], lt: key }).all(), mixed.slice(0, at));
+      assert.equal(await level.keys({ prefix: key }).all(), [key]);
+    }
   },
 
   'a clear that checks its bounds keeps its place among the writes': async ({ db, prefix }) => {

@@ -1,10 +1,11 @@
 /**
- * Refuses a prefix or bound of tuples that has another type than the stored keys, such as '4' among
- * numbers. Types sort apart, so such a bound would select all keys or none.
+ * Refuses a prefix or bound of tuples that the caller has not converted, such as '4' among numbers.
+ * Types sort apart, so such a bound would select all keys or none.
  *
- * Tuples have no schema, so the stored keys decide. An element is refused if keys begin with the
- * elements before it, its *head*, and none of these keys continues with the element's type.
- * Two bounds that are both numbers at an element, one of them infinite, ask for numbers, and pass.
+ * Tuples have no schema, and may mix types. So only a *scalar* is suspect: a finite number, bigint,
+ * date or boolean, or a string that spells one. Its *rivals* are the stored scalars of other types
+ * that follow the same elements, its *head*. A scalar is refused if it has a rival, and either no
+ * key has its own type there, or the range would select the rival.
  */
 import { evictOldest, invalid, isBytes, type KeyRange } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
@@ -16,7 +17,7 @@ const typeNames = ['string', 'number', 'bigint', 'boolean', 'bytes', 'date', 'nu
 export type PartType = (typeof typeNames)[number];
 
 /** A number from 0 to 6 for the type of a valid element of a tuple. */
-export function typeNumber(part: unknown): number {
+function typeNumber(part: unknown): number {
   if (typeof part === 'string') return 0;
   if (typeof part === 'number') return 1;
   if (typeof part === 'bigint') return 2;
@@ -29,6 +30,20 @@ export function partType(part: unknown): PartType {
   return typeNames[typeNumber(part)] as PartType;
 }
 
+const spelledScalar = /^(?:-?\d+(?:\.\d+)?$|\d{4}-\d\d(?:$|-\d\d\b|-\d\dT)|true$|false$)/;
+
+/** An infinity is no converted value: it marks an open end. */
+function isScalar(part: unknown): boolean {
+  if (typeof part === 'string') return spelledScalar.test(part);
+  return typeof part === 'number' ? Number.isFinite(part) : part !== null && !isBytes(part);
+}
+
+/** A number from 0 to 7. The check of an element also holds for the others of its kind. */
+export function kindNumber(part: unknown): number {
+  if (typeof part === 'string') return isScalar(part) ? 7 : 0;
+  return typeNumber(part);
+}
+
 /** Tuples that are stored after a prefix. */
 export interface StoredTuples {
   readonly prefix: Buffer;
@@ -36,34 +51,95 @@ export interface StoredTuples {
   readonly firstKey: (gte: Buffer, lt: Buffer) => Promise<Buffer | undefined>;
 }
 
+async function firstTuple(
+  { prefix, nulls, firstKey }: StoredTuples,
+  gte: Buffer,
+  lt: Buffer,
+): Promise<unknown[] | undefined> {
+  const key = await firstKey(gte, lt);
+  try {
+    return key && decodeTuple(key.subarray(prefix.length), nulls);
+  } catch {
+    // A key of another encoding has no types.
+    return undefined;
+  }
+}
+
 /**
  * A stored tuple that has a value after `head`; undefined if there is none. That value has the type
  * of `like`, if any value has.
  */
 export async function storedParts(
-  { prefix, nulls, firstKey }: StoredTuples,
+  stored: StoredTuples,
   head: readonly unknown[],
   like: unknown,
 ): Promise<unknown[] | undefined> {
-  const firstWith = async (next: unknown): Promise<unknown[] | undefined> => {
-    const key = await firstKey(...tuplesWithNext(head, next, prefix, nulls));
-    try {
-      return key && decodeTuple(key.subarray(prefix.length), nulls);
-    } catch {
-      // A key of another encoding has no types.
-      return undefined;
-    }
-  };
+  const firstWith = (next: unknown) =>
+    firstTuple(stored, ...tuplesWithNext(head, next, stored.prefix, stored.nulls));
   const first = await firstWith(undefined);
   if (first === undefined || partType(first[head.length]) === partType(like)) return first;
   return (await firstWith(like)) ?? first;
 }
 
+/** For each type of scalar, the bounds of its values. Spelled numbers and dates lie below ':'. */
+const scalarSpans = [
+  ['-', ':'],
+  [-Number.MAX_VALUE, Number.POSITIVE_INFINITY],
+  [0n],
+  [false],
+  [new Date(0)],
+] as const;
+
+/** For each other type, the first stored tuple that has a rival of `part` after `head`. */
+export async function rivalsOf(
+  stored: StoredTuples,
+  head: readonly unknown[],
+  part: unknown,
+): Promise<unknown[][]> {
+  if (!isScalar(part)) return [];
+  const { prefix, nulls } = stored;
+  const keyWith = (next: unknown) => encodeTuple([...head, next], prefix, nulls);
+  const others = scalarSpans.filter(([low]) => partType(low) !== partType(part));
+  const reads = others.map(([low, high]) =>
+    high === undefined
+      ? firstTuple(stored, ...tuplesWithNext(head, low, prefix, nulls))
+      : firstTuple(stored, keyWith(low), keyWith(high)),
+  );
+  const tuples = (await Promise.all(reads)).filter((tuple) => tuple !== undefined);
+  return tuples.filter((tuple) => isScalar(tuple[head.length]));
+}
+
+type TupleRange = {
+  readonly [Name in 'prefix' | 'gt' | 'gte' | 'lt' | 'lte']?: readonly unknown[] | undefined;
+};
+
+/** The rival that a range selects, unless the range continues a scan from a stored key. */
+export async function selectedRival(
+  { prefix, nulls, firstKey }: StoredTuples,
+  range: TupleRange,
+  rivals: readonly unknown[][],
+): Promise<unknown[] | undefined> {
+  const keyOf = (tuple: readonly unknown[]) => encodeTuple(tuple, prefix, nulls);
+  const order = (rival: readonly unknown[], bound: readonly unknown[] = []) =>
+    keyOf(rival.slice(0, bound.length)).compare(keyOf(bound));
+  const selected = rivals.find(
+    (rival) =>
+      order(rival, range.prefix) === 0 &&
+      order(rival, range.gte ?? range.gt) >= 0 &&
+      order(rival, range.lte ?? range.lt) <= 0,
+  );
+  for (const cursor of selected === undefined ? [] : [range.gt, range.lt]) {
+    const key = cursor && keyOf(cursor);
+    if (key && (await firstKey(key, Buffer.concat([key, Buffer.of(0)])))) return undefined;
+  }
+  return selected;
+}
+
 /** `what` names the stored element. */
-export function typeMismatch(what: string, part: unknown, stored: unknown, advice = ''): Error {
+export function typeMismatch(what: string, part: unknown, stored: unknown): Error {
   return invalid(
     `${what} has the type ${partType(stored)}, and a key or bound for it has the type ` +
-      `${partType(part)}. Different types never match; convert the value.${advice}`,
+      `${partType(part)}. Different types never match; convert the value, or the stored keys.`,
   );
 }
 
@@ -79,16 +155,16 @@ export interface BoundCheckOption {
 const headsMax = 64;
 const levelsMax = 1_024;
 
-/** A tree of the types that stored keys were found to have, with a level for each element. */
+/** A tree of the kinds of elements that need no check, with a level for each element. */
 class FoundTypes {
   readonly #heads = new Set<string>();
   readonly #next: FoundTypes[] = [];
 
-  /** The number of a tuple's first elements whose types were found. */
+  /** The number of a tuple's first elements that need no check. */
   countIn(tuple: readonly unknown[]): number {
     let node: FoundTypes | undefined = this;
     for (let at = 0; at < tuple.length; at++) {
-      node = node.#next[typeNumber(tuple[at])];
+      node = node.#next[kindNumber(tuple[at])];
       if (node === undefined) return at;
       if (at > 0 && node.#heads.size < headsMax && !node.#heads.has(headOf(tuple, at))) return at;
     }
@@ -98,8 +174,8 @@ class FoundTypes {
   add(stored: readonly unknown[]): void {
     let node: FoundTypes = this;
     for (const [at, part] of stored.entries()) {
-      node.#next[typeNumber(part)] ??= new FoundTypes();
-      node = node.#next[typeNumber(part)] as FoundTypes;
+      node.#next[kindNumber(part)] ??= new FoundTypes();
+      node = node.#next[kindNumber(part)] as FoundTypes;
       if (node.#heads.size < headsMax) node.#heads.add(headOf(stored, at));
     }
   }
@@ -124,49 +200,51 @@ function foundIn(root: object, prefix: string): FoundTypes {
   return found;
 }
 
-/** Takes the prefix, the lower and the upper bound. Null if all of their types were found before. */
-export function boundCheckFor(level: AnyLevel, given: readonly unknown[]): BoundCheck | null {
+const rangeNames = ['prefix', 'gt', 'gte', 'lt', 'lte'] as const;
+
+/** Null if the range needs no check. */
+export function boundCheckFor(level: AnyLevel, given: object): BoundCheck | null {
   const root = rootOf(level) as object;
   const prefix = root === level ? '' : prefixOf(level);
   const found = foundIn(root, prefix);
-  const unchecked = given.filter((one) => Array.isArray(one) && found.countIn(one) < one.length);
+  const { prefix: start, gt, gte, lt, lte }: TupleRange = given;
+  const bounds = [start, gt, gte, lt, lte];
+  const isUnchecked = (one: unknown) => Array.isArray(one) && found.countIn(one) < one.length;
   // The keys of queues have fixed types.
-  if (unchecked.length === 0 || prefix.includes('!$')) return null;
+  if (!bounds.some(isUnchecked) || prefix.includes('!$')) return null;
   // The caller may reuse its arrays.
-  const copies = unchecked.map((tuple) => decodeTuple(encodeTuple(tuple)));
-  const ofNumbers = openNumbers(given[1], given[2]);
+  const copies = bounds.map((one) =>
+    Array.isArray(one) ? decodeTuple(encodeTuple(one)) : undefined,
+  );
+  const range = Object.fromEntries(rangeNames.map((name, at) => [name, copies[at]]));
   return async (keys) => {
     const firstKey = (gte: Buffer, lt: Buffer) => firstOwnKey(keys, prefix, gte, lt);
     const stored = { prefix: Buffer.from(prefix), firstKey };
-    for (const tuple of copies) await checkTuple(stored, found, tuple, ofNumbers);
+    for (const tuple of copies) await checkTuple(stored, found, range, tuple ?? []);
   };
 }
-
-/** For each element, whether both bounds are numbers, and one is infinite. */
-function openNumbers(low: unknown, high: unknown): boolean[] {
-  if (!Array.isArray(low) || !Array.isArray(high)) return [];
-  return low.map((part, at) => {
-    const ends = [part, high[at]];
-    return ends.every((end) => typeof end === 'number') && !ends.every(Number.isFinite);
-  });
-}
-
-const amongOthers = ' For the numbers among other types, give both bounds, one of them infinite.';
 
 async function checkTuple(
   stored: StoredTuples,
   found: FoundTypes,
+  range: TupleRange,
   tuple: readonly unknown[],
-  ofNumbers: readonly boolean[],
-) {
+): Promise<void> {
+  let isSettled = true;
   for (let at = found.countIn(tuple); at < tuple.length; at++) {
-    const parts = await storedParts(stored, tuple.slice(0, at), tuple[at]);
-    if (parts === undefined) return;
-    found.add(parts);
-    if (partType(parts[at]) === partType(tuple[at])) continue;
-    if (ofNumbers[at]) return;
-    const advice = typeof tuple[at] === 'number' ? amongOthers : '';
-    throw typeMismatch(`Element ${at} of the stored keys`, tuple[at], parts[at], advice);
+    const [head, part] = [tuple.slice(0, at), tuple[at]];
+    if (isScalar(part)) {
+      const parts = await storedParts(stored, head, part);
+      if (parts === undefined) return;
+      const rivals = await rivalsOf(stored, head, part);
+      const hasType = partType(parts[at]) === partType(part);
+      const rival = hasType ? await selectedRival(stored, range, rivals) : rivals[0];
+      if (rival) throw typeMismatch(`Element ${at} of a stored key`, part, rival[at]);
+      isSettled &&= rivals.length === 0 && kindNumber(parts[at]) === kindNumber(part);
+    }
+    // An infinity has the kind of the numbers, and must not settle them.
+    isSettled &&= typeof part !== 'number' || isScalar(part);
+    if (isSettled) found.add([...head, part]);
   }
 }
 

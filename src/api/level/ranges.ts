@@ -78,11 +78,7 @@ export function levelRange<T extends GivenRange>(
   checkOrderIsKept(level, range);
   const bounded = hasPrefix ? (narrowed(encodingIn(level, options), range) as T) : range;
   if (!hasTuples) return bounded;
-  const boundCheck = boundCheckFor(level, [
-    range.prefix,
-    range.gte ?? range.gt,
-    range.lte ?? range.lt,
-  ]);
+  const boundCheck = boundCheckFor(level, range);
   return boundCheck === null ? bounded : { ...bounded, boundCheck };
 }
 

@@ -1,16 +1,19 @@
 /**
  * Applies the rule for the types of bounds (api/level/bound-types.ts) to a collection's fields.
  * A Standard Schema does not reveal its types, so here, too, the stored keys decide. They are read
- * once for each field and type.
+ * once for each field and kind of value. A field is meant to have one type, so any value of a type
+ * that the field lacks is refused, also if it is no scalar.
  */
 import {
   checkBounds,
   committedKeys,
   decodeTuple,
+  kindNumber,
   partType,
+  rivalsOf,
+  selectedRival,
   storedParts,
   typeMismatch,
-  typeNumber,
 } from '../../api/level/index.js';
 import { copyOfData } from '../common/index.js';
 import type { ByteDatabase, CollectionReader } from './definition.js';
@@ -39,7 +42,7 @@ export function tuplesIn(
 export class BoundTypes {
   readonly #db: ByteDatabase;
   readonly #collection: string;
-  /** By the prefix of a sorting: for each field, a bit for each type that was found there. */
+  /** By the prefix of a sorting: for each field, a bit for each kind that needs no check. */
   readonly #checked = new Map<Buffer, Uint8Array>();
 
   constructor(db: ByteDatabase, collection: string) {
@@ -66,9 +69,10 @@ export class BoundTypes {
       (startsWith === undefined || isChecked(checked, prefix?.length ?? 0, startsWith));
     if (isKnown) return null;
     const scope = startsWith === undefined ? (prefix ?? []) : [...(prefix ?? []), startsWith];
-    const tuples = copyOfData([scope, ...rangeNames.map((name) => bounds[name] ?? [])]);
+    const { gt, gte, lt, lte } = bounds;
+    const range = copyOfData({ prefix: scope, gt, gte, lt, lte });
     const check = async (stored: Tuples): Promise<void> => {
-      for (const parts of tuples) await this.#check(stored, sorting, parts);
+      for (const parts of Object.values(range)) await this.#check(stored, sorting, range, parts);
     };
     return async (reader, options) => {
       const db = this.#db;
@@ -90,14 +94,23 @@ export class BoundTypes {
     }
   }
 
-  async #check(tuples: Tuples, sorting: Sorting, parts: readonly unknown[]): Promise<void> {
+  async #check(
+    tuples: Tuples,
+    sorting: Sorting,
+    range: Parameters<typeof selectedRival>[1],
+    parts: readonly unknown[] = [],
+  ): Promise<void> {
     const checked = this.#checkedIn(sorting);
     for (const [at, part] of parts.entries()) {
       if (isChecked(checked, at, part)) continue;
       const stored = await storedParts(tuples, parts.slice(0, at), part);
       if (stored === undefined) return;
-      checked.set(checked.map((bits, field) => bits | (1 << typeNumber(stored[field]))));
-      if (!isChecked(checked, at, part)) throw this.#mismatch(sorting.fields[at], part, stored[at]);
+      const field = sorting.fields[at];
+      if (partType(stored[at]) !== partType(part)) throw this.#mismatch(field, part, stored[at]);
+      const rivals = await rivalsOf(tuples, parts.slice(0, at), part);
+      const rival = await selectedRival(tuples, range, rivals);
+      if (rival !== undefined) throw this.#mismatch(field, part, rival[at]);
+      if (rivals.length === 0) checked[at] = (checked[at] as number) | (1 << kindNumber(part));
     }
   }
 
@@ -108,7 +121,7 @@ export class BoundTypes {
   #checkedIn({ prefix, fields }: Sorting): Uint8Array {
     let checked = this.#checked.get(prefix);
     if (checked === undefined) {
-      checked = new Uint8Array(fields.length).fill(1 << typeNumber(null));
+      checked = new Uint8Array(fields.length).fill(1 << kindNumber(null));
       this.#checked.set(prefix, checked);
     }
     return checked;
@@ -122,5 +135,5 @@ function areChecked(checked: Uint8Array, parts: readonly unknown[] | undefined):
 }
 
 function isChecked(checked: Uint8Array, at: number, part: unknown): boolean {
-  return ((checked[at] as number) & (1 << typeNumber(part))) !== 0;
+  return ((checked[at] as number) & (1 << kindNumber(part))) !== 0;
 }
