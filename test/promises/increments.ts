@@ -22,8 +22,8 @@ const json = { valueEncoding: 'json' } as const;
 
 export const increments: Topic = {
   'a counter begins at 0, and each call returns the new value': async ({ db, keys: [a, b] }) => {
-    const sums = [];
-    for (const by of [undefined, 10, 0, -20, -0]) sums.push(await db.increment(a, by));
+    const sums = [await db.increment(a)];
+    for (const by of [10, 0, -20, -0]) sums.push(await db.increment(a, by));
     assert.equal(sums, [1, 11, 11, -9, -9]);
     assert.equal([await db.get(a), await db.get(a, json)], ['-9', -9]);
     assert.equal([await db.increment(b, -0), await db.get(b)], [0, '0']);
@@ -257,7 +257,7 @@ export const increments: Topic = {
   },
 
   'mistakes are refused, and nothing is written': async ({ db, prefix, keys: [a] }) => {
-    const amounts = [1.5, Number.NaN, Infinity, max + 1, '1', 1n, null, { ttlMs: 5 }];
+    const amounts = [1.5, Number.NaN, Infinity, max + 1, '1', 1n, null, undefined, { ttlMs: 5 }];
     const options = [
       ...[{ ttlMs: -1 }, { ttl: 5 }, { ttlMs: 5, expiresMs: Date.now() }, { ifAbsent: true }],
       ...[

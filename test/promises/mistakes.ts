@@ -101,7 +101,8 @@ const guards = ['ifVersion', 'lease', 'sublevel'].flatMap((name): Row[] => {
     ['del', ['a', missing], advice],
     ['update', ['a', () => 'v', missing], advice],
     ['increment', ['a', 1, missing], new RegExp(name)],
-    ['batch', [[put('a')], missing], advice],
+    ['batch', [[{ type: 'del', key: 'a', sublevel: {} }]], /no sublevel/],
+  ['batch', [[put('a')], missing], advice],
     ['batch', [[{ ...put('a'), ...missing }]], advice],
   ];
 });

@@ -307,6 +307,7 @@ export const queues: Topic = {
     const { longestWaitMs, ...counts } = await queue.stats();
     assert.equal(counts, { waiting: 1, delayed: 1, running: 1, failed: 1 });
     assert.ok(longestWaitMs < hourMs);
+    await refused('THEMIS_CONFIG_INVALID', Reflect.apply(queue.count, queue, ['failed']));
     const listed: string[] = [];
     for (const status of statuses) for await (const { id } of queue.jobs(status)) listed.push(id);
     assert.equal([listed, (await queue.get('delayed'))?.data], [statuses, 'delayed']);

@@ -26,6 +26,13 @@ export interface CheckedIncrement {
   readonly asValue: (sum: number) => unknown;
 }
 
+export type IncrementArguments = [by?: number, options?: IncrementOptions];
+
+/** Only an amount that is left out is 1: `undefined` is a slip, which `checkIncrement` refuses. */
+export function withAmount(given: IncrementArguments): [number, (IncrementOptions | undefined)?] {
+  return given.length === 0 ? [1] : (given as [number, IncrementOptions?]);
+}
+
 /** Throws THEMIS_CONFIG_INVALID. */
 export function checkIncrement(
   from: object,

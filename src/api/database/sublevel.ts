@@ -51,11 +51,11 @@ import type { Decoded, Encodings } from './encodings.js';
 import type {
   EntryMethods,
   EntryOptions,
-  IncrementOptions,
   TransactionOptions,
   UpdateOptions,
   ValueEntry,
 } from './entry-methods.js';
+import { type IncrementArguments, withAmount } from './increment-options.js';
 import type { WatchOptions, WithoutValues } from './open-watch.js';
 import {
   type CompactOptions,
@@ -321,7 +321,8 @@ export class ThemisSublevel<Parent, K, V>
     return this.deferAsync(() => this.#root.transaction(callback, own), { signal: own?.signal });
   }
 
-  async increment(key: K, by?: number, given?: IncrementOptions): Promise<number> {
+  async increment(key: K, ...rest: IncrementArguments): Promise<number> {
+    const [by, given] = withAmount(rest);
     callOptions.increment.check(given, isHooked(this as AnyLevel));
     const options = this.#here(ownOptions(given));
     // abstract-level refuses this read with its own error, as it would a put.

@@ -58,7 +58,7 @@ import {
 import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, IncrementOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
-import { checkIncrement } from './increment-options.js';
+import { checkIncrement, type IncrementArguments, withAmount } from './increment-options.js';
 import { type CountOptions, countKeys } from './range-methods.js';
 
 export const readExpiry = Symbol('readExpiry');
@@ -183,7 +183,9 @@ export class Transaction<K = string, V = string> {
   }
 
   /** Adds to an integer: see `Themis.increment`. It reads the key, so the transaction can conflict. */
-  increment(key: K, by = 1, given?: IncrementOptions): Promise<number> {
+  increment(key: K, by?: number, options?: IncrementOptions): Promise<number>;
+  increment(key: K, ...rest: IncrementArguments): Promise<number> {
+    const [by, given] = withAmount(rest);
     const { writes } = this.#run;
     const own = ownOptions(given);
     const kept = keptKey(this.#level, key, own);

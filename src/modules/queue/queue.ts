@@ -97,7 +97,10 @@ export function openQueue<Data = unknown>(
         joinTransaction(tx.in(store.slots), [idStem(id)], () => ({ run: prepare() })),
       ),
     failed: store.failed as SublevelOf<unknown, string, FailedJob<Data>>,
-    count: () => store.slots.count({ lt: ['stop'] }),
+    async count(...given: unknown[]) {
+      if (given[0] === undefined) return store.slots.count({ lt: ['stop'] });
+      throw invalid('count() takes no argument; stats() counts the jobs by status.');
+    },
     stats: () => readStats(store, clock.wallMs()),
     jobs(status) {
       if (jobStatuses.includes(status)) return readJobs(store, status, clock.wallMs());

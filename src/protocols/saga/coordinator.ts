@@ -238,7 +238,7 @@ export class Coordinator<Tx> {
         hasWorkFailed = true;
         const result = await withTx(work);
         hasWorkFailed = false;
-        const effect = { kind, result: jsonOf(`The result of ${step}`, result) };
+        const effect = { kind, result: jsonOf(`The result of the transaction of ${step}`, result) };
         const effects = { ...record.effects, [step]: effect };
         const change = kind === 'done' ? 'data' : 'notes';
         records.put(openKey(called.id), encodeRecord({ ...record, effects }, change));

@@ -107,7 +107,7 @@ export function jsonOf(what: string, value: unknown): unknown {
   try {
     text = JSON.stringify(value);
   } catch (error) {
-    throw invalid(`${what} cannot be written as JSON: ${String(error)}`);
+    throw invalid(`${what} cannot be written as JSON (${error}); convert it, or leave it out.`);
   }
   if (text === undefined) return undefined;
   checkLosslessJson(`${what} is stored as JSON, which`, value, text);
