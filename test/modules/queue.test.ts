@@ -125,15 +125,18 @@ for (const [commitMs, expected] of [
   });
 }
 
-test('a claim of 0.3.0 stays where that release finds it, and ends with its job', async () => {
-  for (const rerun of [false, true]) {
+test('a stored claim in a slot `at` holds its id until it expires', async () => {
+  for (const change of ['none', 'rerun', 'remove', 'replace']) {
     const world = new QueueWorld();
-    const slot = ['at', world.clock.wallMs() + claimMs, 0, 'a'];
-    await world.addAsOld('a', 1, { slot, claim: 'old', attempts: 1 });
-    await world.queue.add(2, { id: 'a', rerun });
-    assert.ok(await world.store.slots.has(slot));
-    await world.queue.remove('a');
-    assert.equal([world.parts.states.size, world.parts.slots.size], [0, 0]);
+    const endMs = world.clock.wallMs() + claimMs;
+    await world.addAsOld('a', 1, { slot: ['at', endMs, 0, 'a'], claim: 'old', attempts: 1 });
+    if (change === 'remove' || change === 'replace') await world.queue.remove('a');
+    if (change !== 'remove') await world.queue.add(2, { id: 'a', rerun: change === 'rerun' });
+    const runs: unknown[] = [];
+    void world.spawn().work(({ data }) => void runs.push([data, world.clock.wallMs() >= endMs]));
+    await world.pass(3 * claimMs);
+    assert.equal(runs, change === 'remove' ? [] : [[change === 'none' ? 1 : 2, true]], change);
+    assert.equal([world.parts.states.size, world.parts.slots.size], [0, 0], change);
   }
 });
 

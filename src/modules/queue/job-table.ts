@@ -10,8 +10,7 @@
  *
  * Invariants: an id has one claim at most, and only the end of its run or its expiry frees it; an
  * expired claim counts against a job only if it began as a suspect; an event of a worker changes
- * nothing when it is repeated. A claim in a slot `at` (slots.ts) stays there, and ends with the
- * removal of its job.
+ * nothing when it is repeated.
  */
 import { messageOf } from '../../runtime/base/index.js';
 import type { RunFailure } from './failure.js';
@@ -220,19 +219,13 @@ function replaced(old: JobState, job: JobState): JobState {
   return timeIn(old.slot) < timeIn(job.slot) ? earlier : own;
 }
 
-/** Of a job with a claim: whether it was stored before claims had slots of their own. */
-function hasOldClaim({ slot }: JobState): boolean {
-  return slot[0] === 'at';
-}
-
 function behind(old: JobState, job: JobState): JobState {
   const { claim, startedMs, isAborted, interruptions } = old;
-  const slot = hasOldClaim(old) ? old.slot : ['run', ...old.slot.slice(-3)];
+  const slot = ['run', ...old.slot.slice(-3)];
   return { ...job, claim, startedMs, isAborted, interruptions, slot };
 }
 
-function aborted(old: JobState, { id }: JobMoment): JobState | undefined {
-  if (hasOldClaim(old)) return undefined;
+function aborted(old: JobState, { id }: JobMoment): JobState {
   return { ...old, isAborted: true, slot: ['stop', timeIn(old.slot), alertSerial, id] };
 }
 
@@ -308,8 +301,8 @@ function endLate(old: JobState, event: JobEventOf<'end'>): JobChange {
   const isSameJob = old.token === run.token && old.dueMs === run.dueMs && !old.isUnplanned;
   if (outcome.kind !== 'succeeded' || !isSameJob) return ignore();
   const next = successor(old, event);
-  const needless = old.claim === undefined ? undefined : aborted(old, event);
-  if (needless === undefined) return { kind: 'write', ...next };
+  if (old.claim === undefined) return { kind: 'write', ...next };
+  const needless = aborted(old, event);
   return { kind: 'write', ...next, state: next.state ? behind(needless, next.state) : needless };
 }
 
@@ -324,7 +317,7 @@ function loseRun(old: JobState, event: JobEventOf<'expire'>): JobChange {
 
 /** False if the handler cannot have been called under this claim. */
 function hasBegun(old: JobState): boolean {
-  return !isSuspect(old) || old.isRenewed === true || hasOldClaim(old);
+  return !isSuspect(old) || old.isRenewed === true;
 }
 
 function interrupted(old: JobState): JobState {
