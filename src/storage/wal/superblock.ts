@@ -3,7 +3,7 @@
  *
  *   offset  size  field
  *        0     8  magic            "THEMISSB"
- *        8     4  format version   2; 3 if the log may have short commands; 1 has no ballot ceiling
+ *        8     4  format version   2; 3 if the log may have short commands
  *       12     4  checksum         algorithm: 1 = CRC32C
  *       16    16  clusterId
  *       32    16  nodeId
@@ -193,23 +193,24 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
 
 function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
   const view = viewOf(block);
-  // Every version from 1 on is read; any other fails the check of the nearest one.
-  const version = Math.min(Math.max(view.getUint32(8, true), 1), superblockVersion);
+  // An unknown version fails the check of the nearest known one.
+  const { plain } = superblockVersions;
+  const version = Math.min(Math.max(view.getUint32(8, true), plain), superblockVersion);
   const seal = checkSeal(kernel, block.subarray(0, limits.sectorBytes), { magic, version });
   if (seal.kind === 'newer') return seal;
   if (seal.kind === 'bad' || !isZero(block.subarray(limits.sectorBytes))) {
     return { kind: 'invalid' };
   }
   const superblock: Superblock = {
-    version: Math.max(version, superblockVersions.plain),
+    version,
     clusterId: block.slice(16, 16 + identityBytes),
     nodeId: block.slice(32, 32 + identityBytes),
     incarnation: readU64(view, 48),
     sequence: readU64(view, 56),
     ballot: readU64(view, 64),
     membershipEpoch: readU64(view, 72),
-    ballotCeiling: version === 1 ? 0 : readU64(view, 80),
-    logPosition: version === 1 ? 0 : readU64(view, 88),
+    ballotCeiling: readU64(view, 80),
+    logPosition: readU64(view, 88),
     firstSequence: readU64(view, 96),
   };
   return { kind: 'valid', superblock };

@@ -154,25 +154,6 @@ test('a newer format is refused by its version, a foreign cluster or node by its
   }
 });
 
-test('version 1 is read: it has no ballot ceiling, and the next write is of version 2', () => {
-  const before = superblockOf(5, { ballotCeiling: 0, logPosition: 0 });
-  const block = encodeSuperblock(tableKernel, before);
-  viewOf(block).setUint32(8, 1, true);
-  // Bytes that version 1 called zero are not believed to be a ceiling.
-  viewOf(block).setUint32(80, 9, true);
-  viewOf(block).setUint32(508, tableKernel.crc32c(block, 0, 508, 0), true);
-  put(Buffer.concat([block, block, block, block]));
-  const read = () => readSuperblock(fs, file, tableKernel);
-  assert.equal(read(), { kind: 'valid', superblock: before, repaired: 0 });
-  assert.is(raiseInSuperblock(fs, '', tableKernel, 'ballotCeiling', 700), 700);
-  assert.equal(read(), {
-    kind: 'valid',
-    superblock: { ...before, sequence: 6, ballotCeiling: 700 },
-    repaired: 0,
-  });
-  assert.is(viewOf(fs.bytesOf(file)).getUint32(8, true), 2);
-});
-
 test('a raised version is in every copy, and later writes keep it', () => {
   writeSuperblock(fs, file, tableKernel, superblockOf(1, { logPosition: 10 }));
   raiseInSuperblock(fs, '', tableKernel, 'version', 3);
