@@ -232,6 +232,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a crash at any call leaves the old snapshot',
   },
   {
+    name: 'a migration makes its next change before the last one is durable',
+    file: 'src/store/core/folder/migrations.js',
+    find: 'fileSystem.syncDirectory(parentOf(path));',
+    replace: '',
+    test: 'test/crash/migrations.test.js',
+    expects: 'after a power cut at any call',
+  },
+  {
     name: 'all copies of the superblock are written at once',
     file: 'src/storage/wal/superblock.js',
     find: `if (!create)

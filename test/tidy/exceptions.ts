@@ -58,7 +58,7 @@ export const exceptions: readonly Exception[] = [
   },
   {
     rule: 'message',
-    subject: 'src/store/core/state/corruption-marker.ts',
+    subject: 'src/store/core/folder/migration-steps.ts',
     reason: 'the first form of the marker is only a sentence',
   },
   {

@@ -57,7 +57,6 @@ export {
   isNameOfNewFolder,
   isNodeName,
   lostName,
-  memberName,
   nodeFileName,
   workFolderOf,
   workName,
@@ -70,6 +69,7 @@ export {
   lockFileIn,
   useWhileLocked,
 } from './folder/folder-lock.js';
+export { migrateInMemory, migrateReplicas } from './folder/migrations.js';
 export { lockForWriting } from './folder/shared-files.js';
 export { takeOverFolder } from './folder/take-over-folder.js';
 export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';

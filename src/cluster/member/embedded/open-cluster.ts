@@ -23,6 +23,7 @@ import {
   checkFolderAt,
   clusterName,
   damageText,
+  migrateReplicas,
 } from '../../../store/core/index.js';
 import { createPins } from '../../../store/scans/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.js';
@@ -73,7 +74,7 @@ async function openAll(
   const { kind } = checkFolderAt('replicas', backend.fileSystem, options.location, options);
   if (kind === 'missing') makeWithParents(backend.fileSystem, options.location);
   undo.add(await backend.lock(options.location));
-  const { manifest, isManifestLost } = findOrCreate(backend, options);
+  const { manifest, isManifestLost } = await findOrCreate(backend, options);
   checkReplicasObjective(options.slo, manifest.nodes);
   const lost = options.readOnly
     ? 'The file cluster was lost. An open without readOnly writes it again.'
@@ -139,9 +140,10 @@ function recordNewManifest(backend: Backend, options: ValidatedOptions): void {
   backend.events.repaired({ kind: 'identity', path, what: 'it was lost, and was written again' });
 }
 
-/** The existing cluster, or a new one built from the options. Writes nothing. */
-function findOrCreate(backend: Backend, options: ValidatedOptions): FoundCluster {
+/** The existing cluster, migrated, or a new one built from the options and not yet written. */
+async function findOrCreate(backend: Backend, options: ValidatedOptions): Promise<FoundCluster> {
   const { location, replicas, shards } = options;
+  await migrateReplicas(backend, location);
   const found = findCluster(portsOf(backend), location);
   if (found === null) {
     const id = Buffer.alloc(identityBytes);

@@ -7,6 +7,7 @@
  *   3  admit    they announce their starts and participate; lost nodes join as new incarnations
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeMembership } from '../../../protocols/metadata/index.js';
 import {
   assert,
@@ -20,7 +21,7 @@ import { limits, type ValidatedOptions } from '../../../runtime/config/index.js'
 import { EventLog } from '../../../runtime/events/index.js';
 import { type Network, RunDeadline, systemFailure } from '../../../runtime/io/index.js';
 import { type PublicStore, skipLostVersions } from '../../../store/contract/index.js';
-import { type Backend, lostName, memberName, nodeFileName } from '../../../store/core/index.js';
+import { type Backend, lostName, nodeFileName } from '../../../store/core/index.js';
 import {
   canContinue,
   compareLogs,
@@ -39,8 +40,8 @@ import { MemoryLinks } from '../memory-links.js';
 import { unlinkDurably } from '../stopped/apply.js';
 import {
   type ClusterManifest,
-  isWritten,
   nodeFolder,
+  readCluster,
   writeCluster,
 } from '../stopped/cluster-folder.js';
 import { forkedLogs, type MissingNode, majorityLost } from '../stopped/findings.js';
@@ -189,7 +190,8 @@ export class ClusterStart {
     const full = this.#writeIfRoom({});
     if (full === null) return;
     const { backend, options } = this.#deps;
-    if (!isWritten(portsOf(backend), options.location, this.#manifest)) throw full;
+    const written = readCluster(portsOf(backend), options.location);
+    if (!isDeepStrictEqual(written, this.#manifest)) throw full;
   }
 
   /** Step 1. Returns early when so many nodes fail that no majority of `voters` remains. */
@@ -250,8 +252,7 @@ export class ClusterStart {
     node.lostBecause = why;
     await node.start(async () => {
       requireMovable(backend, directory, why);
-      // Without these files the next open finds the node lost, wherever the move is interrupted.
-      unlinkDurably(backend.fileSystem, directory, memberName);
+      // Without this file the next open finds the node lost, wherever the move is interrupted.
       unlinkDurably(backend.fileSystem, directory, nodeFileName);
       setAside(backend, directory);
     });
@@ -279,16 +280,14 @@ export class ClusterStart {
     return node;
   }
 
-  /** Writes the file `node` of a new node, or of a node in format 1. */
+  /** Writes the file `node` of each node of a new cluster. */
   async #store(membership: NodeMembership): Promise<void> {
     const { machine, options } = this.#deps;
+    if (this.#manifest.state === 'created') return;
     const directory = nodeFolder(options.location, membership.self.node);
-    const has = (name: string) => machine.fileSystem.stat(`${directory}/${name}`) !== null;
-    if (this.#manifest.state === 'created' && !has(memberName)) return;
     const folder = await NodeFolder.open(directory, machine);
     try {
       await folder.write(membership);
-      unlinkDurably(machine.fileSystem, directory, memberName);
     } finally {
       await folder.close();
     }

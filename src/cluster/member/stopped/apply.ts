@@ -16,7 +16,6 @@
 import type { NodeMembership, NodeStart } from '../../../protocols/metadata/index.js';
 import { assert, must, ThemisError, Undo } from '../../../runtime/base/index.js';
 import { type FileSystem, MemoryNetwork, setImmediate } from '../../../runtime/io/index.js';
-import { memberName } from '../../../store/core/index.js';
 import {
   divergedName,
   type GroupLogs,
@@ -128,8 +127,6 @@ export class StoppedNodes {
       node.membership = fenced(update(node.membership), absent);
       const folder = must(this.#locks.get(node.directory), 'a folder is locked before a write');
       await folder.write(node.membership);
-      // The file of format 1 would be read in place of the new one.
-      unlinkDurably(this.#machine.fileSystem, node.directory, memberName);
       // The nodes that contradicted this log are fenced.
       unlinkDurably(this.#machine.fileSystem, node.directory, divergedName);
     }

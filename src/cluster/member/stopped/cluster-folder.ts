@@ -1,27 +1,25 @@
 /**
  * The folder of an embedded cluster: the file `cluster`, and `node-<n>/` for each node
- * (node-folder.ts). In format 1 a node has the file `member` in place of the file `node`; it is
- * only read, and replaced at the next open.
+ * (node-folder.ts).
  *
- * Both files are one 4 KiB block, written aside, synced and renamed:
+ * `cluster` is one 4 KiB block, written aside, synced and renamed:
  *
  *   offset  size  field
- *        0    16  magic ("THEMISCL" or "THEMISME"), format version, checksum algorithm
+ *        0    16  magic "THEMISCL", format version, checksum algorithm
  *       16    16  clusterId
- *       32     1  cluster: 1 while it is being created, 2 after; member: the node's number
+ *       32     1  1 while the cluster is being created, 2 after
  *       33     1  nodes
  *       34     2  groups, the metadata shard included
- *       36     4  member: its incarnation; cluster: 1 for `isTakenOver`
- *       40   4*n  cluster: lowest incarnation of each node
- *       40  12*n  member: the newest start of each node that it stored: incarnation (4), boot (8)
- *      252     4  cluster: 1 for `mustRaiseVersions`, or else 0
- *      256  12*n  cluster: the newest start of each node, as of the last open; zeros if unknown
+ *       36     4  1 for `isTakenOver`, or else 0
+ *       40   4*n  the lowest incarnation of each node
+ *      252     4  1 for `mustRaiseVersions`, or else 0
+ *      256  12*n  the newest start of each node, as of the last open: incarnation (4), boot (8);
+ *                 zeros if unknown
  *     4092     4  CRC32C of bytes [0, 4092)
  *
- * All integers are little-endian. `cluster` has the same fields in formats 1 and 2; the version
- * locks out releases that would read `member`.
+ * All integers are little-endian. The version is 2; 1 has the same fields, and is raised
+ * (migrations.ts).
  */
-import { isDeepStrictEqual } from 'node:util';
 import {
   foundingTopology,
   type NodeMembership,
@@ -30,11 +28,10 @@ import {
 import { bufferOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
-import { clusterName, memberName } from '../../../store/core/index.js';
+import { clusterName } from '../../../store/core/index.js';
 import { type ClusterPorts, readBlock, writeBlock } from '../../replica/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
-const memberFormat: BlockFormat = { magic: 'THEMISME', version: 1 };
 const states = { creating: 1, created: 2 } as const;
 const listOffset = 40;
 const raiseOffset = 252;
@@ -106,16 +103,10 @@ export function readCluster(ports: ClusterPorts, location: string): ClusterManif
     incarnations: Array.from({ length: shape.nodes }, (_, at) => {
       return view.getUint32(listOffset + 4 * at, true);
     }),
-    starts: startsIn(view, startsOffset, shape),
+    starts: startsIn(view, shape),
     isTakenOver: view.getUint32(36, true) === 1,
     mustRaiseVersions: view.getUint32(raiseOffset, true) === 1,
   };
-}
-
-/** Whether the file `cluster` holds this manifest, in the current format. */
-export function isWritten(ports: ClusterPorts, location: string, wanted: ClusterManifest): boolean {
-  const isCurrent = readBlock(ports, `${location}/${clusterName}`, clusterFormat) !== null;
-  return isCurrent && isDeepStrictEqual(readCluster(ports, location), wanted);
 }
 
 export function writeCluster(
@@ -142,20 +133,9 @@ export function writeCluster(
   writeBlock(ports, location, clusterName, block, clusterFormat);
 }
 
-/** The file `member` as a membership; null when it is missing or damaged. */
-export function readMember(ports: ClusterPorts, directory: string): NodeMembership | null {
-  const block = readBlock(ports, `${directory}/${memberName}`, memberFormat);
-  if (block === null) return null;
-  const view = viewOf(block);
-  const shape = shapeOf(block);
-  const starts = startsIn(view, listOffset, shape);
-  const self = { node: view.getUint8(32), incarnation: view.getUint32(36, true), boot: 0 };
-  return { ...foundingMembership(shape, self.node), phase: 'member', self, starts };
-}
-
-function startsIn(view: DataView, first: number, { nodes }: ClusterShape): NodeStart[] {
+function startsIn(view: DataView, { nodes }: ClusterShape): NodeStart[] {
   const starts = Array.from({ length: nodes }, (_, at): NodeStart => {
-    const offset = first + startBytes * at;
+    const offset = startsOffset + startBytes * at;
     const [incarnation, boot] = [view.getUint32(offset, true), readU64(view, offset + 4)];
     return { node: at + 1, incarnation, boot };
   });

@@ -34,7 +34,6 @@ import {
   nodeFolder,
   nodeName,
   readCluster,
-  readMember,
 } from './cluster-folder.js';
 import type { MissingNode } from './findings.js';
 
@@ -106,15 +105,10 @@ export function surveyReplicas(
   return { present, missing };
 }
 
-/** Null when the file is missing or damaged. `member` is deleted only after `node` is durable. */
-function readMembership(ports: ClusterPorts, directory: string): NodeMembership | null {
-  return readMember(ports, directory) ?? readNodeFile(ports, directory);
-}
-
 function readMemberships(ports: ClusterPorts, location: string): NodeMembership[] {
   return Array.from({ length: limits.nodesOfClusterMax }, (_, at) => {
     try {
-      return readMembership(ports, nodeFolder(location, at + 1)) ?? [];
+      return readNodeFile(ports, nodeFolder(location, at + 1)) ?? [];
     } catch (error) {
       // `findNode` reports the drive.
       if (isAway(error)) return [];
@@ -148,7 +142,7 @@ function findNode(
     throw deadLink(directory);
   }
   const founding = manifest.state === 'creating' ? foundingMembership(manifest, node) : null;
-  const stored = readMembership(ports, directory);
+  const stored = readNodeFile(ports, directory);
   if (stored === null) checkRemains(ports, directory, manifest.clusterId);
   const read = stored ?? founding;
   if (read === null) {
@@ -160,7 +154,7 @@ function findNode(
   if (typeof booted === 'string') return { why: booted };
   const hasIdentity = ports.fileSystem.stat(`${directory}/${identityName}`) !== null;
   if (read.phase === 'member' && !hasIdentity) return { why: 'its identity is missing' };
-  // The manifest fences the incarnations that format 1 skipped, or a recovery from old copies lost.
+  // The manifest fences the incarnations that were used up, as by a recovery from old copies.
   const fences = manifest.incarnations.flatMap((lowest, at) => {
     return lowest > 1 ? [{ node: at + 1, incarnation: lowest - 1, boot: fenceBoot }] : [];
   });

@@ -1,7 +1,7 @@
 /**
  * The backend of a read-only store. It writes nothing to the store's folder or devices.
  *
- *   files     changes are dropped, so an open repairs in memory only
+ *   files     changes are dropped, so an open repairs and migrates in memory only
  *   log       recovered over those files, in this thread; it accepts no record
  *   state     a copy in a temporary folder, to which the rest of the log is applied
  *   devices   refuse writes, as a read-only disk does
@@ -38,6 +38,7 @@ import {
   requireSegments,
 } from '../../../storage/wal/index.js';
 import { acquireReadLock } from '../folder/folder-lock.js';
+import { migrateInMemory } from '../folder/migrations.js';
 import { examineLog, type LogReport } from '../log/log-service.js';
 import { stagingBytes } from '../log/log-terms.js';
 import { findState, stateDirectory } from '../state/state-copy.js';
@@ -73,7 +74,8 @@ const adviceWithoutFiles =
 export function createReadOnlyBackend(location: string, options: NodeBackendOptions): Backend {
   const node = createNodeBackend(options);
   const { clock, timers, random, kernel } = node;
-  const fileSystem = unchangedFiles(nodeFileSystem());
+  const migrated = new Map<string, Uint8Array | null>();
+  const fileSystem = unchangedFiles(nodeFileSystem(), migrated);
   const state = new ScratchState(kernel.kernel);
   const { stores } = state;
   const defer = setImmediate;
@@ -86,7 +88,10 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
     lock: async (directory) => {
       const lock = acquireReadLock(directory, options.kernel);
       try {
-        if (directory === location) await state.open(directory);
+        if (directory === location) {
+          migrateInMemory(fileSystem, directory, migrated);
+          await state.open(directory);
+        }
       } catch (error) {
         await lock.release();
         throw error;

@@ -10,7 +10,7 @@
  *   aside/        damaged files, kept for inspection
  *   lock/         one process at a time (folder-lock.ts)
  *   node          of a cluster's node: its name, and its copy of the cluster's directory
- *   member        of a node in format 1, in place of `node`
+ *   member        in place of `node`, until the node is migrated (migrations.ts)
  *   shards/       of a node: `group-<g>/` has the state and the snapshots of each replica
  *   lost/         of a node: its former files, after it rejoined without them
  *   cluster       of a store with replicas, beside `node-<n>/` for each of its nodes

@@ -5,7 +5,7 @@
  *
  *   offset  size  field
  *        0     8  magic            "THEMISID"
- *        8     4  format version   2: tables have parity, and snapshots may be links; 1 is raised
+ *        8     4  format version   2; 1 has the same fields, and is raised (migrations.ts)
  *       12     4  checksum         algorithm: 1 = CRC32C
  *       16    16  clusterId        random
  *       32    16  nodeId           random
@@ -28,8 +28,6 @@ import {
   parentOf,
   type Runtime,
   readDamaged,
-  readSmallFile,
-  unlessRefused,
   withFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
@@ -43,7 +41,8 @@ import {
 import { isSound, writeTwin } from '../../../storage/device/index.js';
 import { type Identity, identityBytes, releaseReserve } from '../../../storage/wal/index.js';
 import { checkFolderAt, type FolderFlags, invalidFolder, unusable } from './folder-doors.js';
-import { identityName, isNodeName, memberName, subfolders } from './folder-kind.js';
+import { identityName, subfolders } from './folder-kind.js';
+import { migrateFolder } from './migrations.js';
 
 const format: BlockFormat = { magic: 'THEMISID', version: 2 };
 const firstFormat: BlockFormat = { ...format, version: 1 };
@@ -85,9 +84,9 @@ export function requireWritable(fileSystem: FileSystem, location: string, name: 
 }
 
 /**
- * Reads the identity of the folder, or gives it one; prepares it first. On a full disk it gives up
- * what the log keeps in reserve: an open writes. The caller holds the lock, so that two processes
- * cannot both create the folder.
+ * Prepares the folder, and reads its identity and migrates it, or gives it an identity. On a full
+ * disk it gives up what the log keeps in reserve: an open writes. The caller holds the lock, so
+ * that two processes cannot both create the folder.
  *
  * `clusterId`: of the cluster that a new folder belongs to; absent makes a cluster of its own.
  * Throws what prepareFolder throws, THEMIS_FORMAT_NEWER, THEMIS_FOLDER_INVALID when both copies of
@@ -104,6 +103,7 @@ export function openFolder(
   if (fileSystem.stat(path) === null) return create(ports, options.location, clusterId);
   const folder = writable(options.location, () => readIdentity(fileSystem, path, kernel.kernel));
   releaseReserve(fileSystem, options.location);
+  writable(options.location, () => migrateFolder(fileSystem, options.location));
   return folder;
 }
 
@@ -118,27 +118,6 @@ export function identityIn(
   const read = (file: FileHandle) => copiesIn(file, path, kernel);
   const found = withFile(fileSystem, path, { access: 'read' }, read);
   return found.find((identity) => identity !== null) ?? null;
-}
-
-/** Whether an open that writes would raise the folder's version. Verifies nothing. */
-function hasOlderVersion(fileSystem: FileSystem, location: string): boolean {
-  const path = `${location}/${identityName}`;
-  const bytes = fileSystem.stat(path)?.kind === 'file' ? readSmallFile(fileSystem, path) : null;
-  return bytes?.length === copies * limits.blockBytes && bytes.readUInt32LE(8) < format.version;
-}
-
-/** Whether an open that writes would migrate this store, with or without replicas. */
-export function needsMigration(fileSystem: FileSystem, location: string): boolean {
-  const isOlder = unlessRefused(() => {
-    const nodes = fileSystem
-      .list(location)
-      .filter(isNodeName)
-      .map((name) => `${location}/${name}`);
-    if (nodes.some((node) => fileSystem.stat(`${node}/${memberName}`) !== null)) return true;
-    return [location, ...nodes].some((folder) => hasOlderVersion(fileSystem, folder));
-  });
-  // The open reports a folder that cannot be read.
-  return isOlder ?? false;
 }
 
 function refuseDeadLinks(fileSystem: FileSystem, location: string, names: readonly string[]): void {
@@ -203,15 +182,12 @@ function readIdentity(fileSystem: FileSystem, path: string, kernel: Kernel): Fol
     );
     if (!equal) throw invalidFolder(path, 'holds two identities. Restore this file from a backup.');
     const damaged = [...found.keys()].filter((copy) => found[copy] === null);
-    const older = [...found.keys()].filter((copy) => found[copy]?.isOlder === true);
-    // One after the other, so that a crash leaves a whole copy. One of the new version is enough
-    // for an older Themis to refuse the folder.
-    for (const copy of [...damaged, ...older]) {
+    // One after the other, so that a crash leaves a whole copy.
+    for (const copy of damaged) {
       writeWhole(file, block, block.length, copy * block.length);
       file.sync();
     }
-    const { clusterId, nodeId, createdMs } = good;
-    return { clusterId, nodeId, createdMs, isNew: false, repaired: damaged.length };
+    return { ...good, isNew: false, repaired: damaged.length };
   });
 }
 
@@ -228,20 +204,15 @@ function encode(kernel: Kernel, identity: StoredIdentity): Uint8Array {
 }
 
 /** The identity in a copy, or null when the copy is damaged. Throws THEMIS_FORMAT_NEWER. */
-function decode(
-  path: string,
-  kernel: Kernel,
-  block: Uint8Array,
-): (StoredIdentity & { readonly isOlder: boolean }) | null {
-  const isOlder = !isSound(kernel, block, format, path);
-  if (isOlder && checkSeal(kernel, block, firstFormat).kind !== 'sound') return null;
+function decode(path: string, kernel: Kernel, block: Uint8Array): StoredIdentity | null {
+  const isCurrent = isSound(kernel, block, format, path);
+  if (!isCurrent && checkSeal(kernel, block, firstFormat).kind !== 'sound') return null;
   if (!isZero(block.subarray(fieldsEnd, crcOffset))) return null;
   const view = viewOf(block);
   return {
     clusterId: block.slice(16, 16 + identityBytes),
     nodeId: block.slice(32, 32 + identityBytes),
     createdMs: readU64(view, 48),
-    isOlder,
   };
 }
 

@@ -13,8 +13,7 @@
  *   | isWrongRecord | false                              |
  *   | why           | "The table 000007.ldb is missing." |
  *
- * Any other text is the sentence `why` alone, which was the marker's first form. So a marker that a
- * crash has torn or emptied still asks for a rebuild.
+ * A marker that a crash has torn or emptied still asks for a rebuild.
  */
 import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../../runtime/io/index.js';
 import { type StateDamage, stateDamage } from '../../../storage/tables/index.js';
@@ -39,7 +38,7 @@ export function readCorruptionMarker(
   const bytes = Buffer.alloc(Math.min(stat.bytes, markerBytesMax));
   return withFile(fileSystem, path, { access: 'read' }, (file) => {
     const text = bytes.toString('utf8', 0, readWhole(file, bytes, bytes.length, 0));
-    return decodeJson(text) ?? decodeSentence(text);
+    return decodeJson(text) ?? stateDamage(text);
   });
 }
 
@@ -54,16 +53,6 @@ function decodeJson(text: string): StateDamage | null {
     if (error instanceof SyntaxError) return null;
     throw error;
   }
-}
-
-/** Its paths may contain any words, so each pattern includes the words around them. */
-function decodeSentence(why: string): StateDamage {
-  const deviceError = /: (Input\/output|I\/O) error\); |\(EIO: i\/o error, |gives an I\/O error\./;
-  return stateDamage(why, {
-    errno: deviceError.test(why) ? 'EIO' : undefined,
-    files: why.match(/\b\d{6,}\.(ldb|sst)(?=[:,)'] |'?\)|$| (is|of|or|cannot) )/g) ?? [],
-    isWrongRecord: /^The state is damaged: .* failed its check;/.test(why) || undefined,
-  });
 }
 
 /** Writes the marker durably, unless it exists. */

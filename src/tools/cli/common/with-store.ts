@@ -121,7 +121,8 @@ export async function queryStore<T>(
 
 /** Loaded on demand, like the engine. */
 async function wouldMigrate(fileSystem: FileSystem, folder: string): Promise<boolean> {
-  return (await import('../../../store/core/folder/folder.js')).needsMigration(fileSystem, folder);
+  const { needsMigration } = await import('../../../store/core/folder/migrations.js');
+  return needsMigration(fileSystem, folder);
 }
 
 /** False for a folder that may not be listed. */

@@ -47,6 +47,7 @@ import {
   findSnapshots,
   findState,
   inspectFolder,
+  migrateInMemory,
   openFolder,
 } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
@@ -83,7 +84,9 @@ async function checkFolder(
     const force = context.settings.text('kernel') ?? undefined;
     const lock = await lockToLook(folder, force);
     try {
-      const files = unchangedFiles(context.environment.fileSystem);
+      const migrated = new Map<string, Uint8Array | null>();
+      const files = unchangedFiles(context.environment.fileSystem, migrated);
+      migrateInMemory(files, folder, migrated);
       const check = { context, folder, files, kernel: loadKernel({ force }) };
       const findings = isCluster ? checkCluster(check) : checkClosed(check);
       return [good('lock', 'nobody has it open'), ...findings];

@@ -7,13 +7,8 @@ import {
   readCluster,
   writeCluster,
 } from '../../../../src/cluster/member/stopped/cluster-folder.js';
-import {
-  readBlock,
-  readNodeFile,
-  shardFolder,
-  writeBlock,
-} from '../../../../src/cluster/replica/index.js';
-import { codeOf, MiB, must, viewOf, writeU64 } from '../../../../src/runtime/base/index.js';
+import { shardFolder } from '../../../../src/cluster/replica/index.js';
+import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
 import {
   keepProcessAlive,
   nodeClock,
@@ -32,6 +27,7 @@ import {
   newDisk,
   openOnDisk,
 } from '../../../api/database/cluster-world.js';
+import { toFormat1 } from '../../../crash/old-formats.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
@@ -62,29 +58,6 @@ async function whenWhole(store: ClusterStore): Promise<number[]> {
   };
   while (!isWhole()) await new Promise(setImmediate);
   return store.cluster.nodes.map((node) => node?.self.incarnation ?? 0);
-}
-
-/** Rewrites the files that differ in format 1. */
-function toFormat1({ fileSystem }: ClusterDisk): void {
-  const ports = { fileSystem, kernel };
-  const cluster = readBlock(ports, '/cluster/cluster', { magic: 'THEMISCL', version: 2 });
-  assert.ok(cluster);
-  writeBlock(ports, '/cluster', 'cluster', cluster, { magic: 'THEMISCL', version: 1 });
-  for (let node = 1; node <= (cluster[33] ?? 0); node++) {
-    const directory = nodeFolder('/cluster', node);
-    const membership = readNodeFile(ports, directory);
-    assert.ok(membership);
-    const member = cluster.slice().fill(0, 36);
-    const view = viewOf(member);
-    view.setUint8(32, node);
-    view.setUint32(36, membership.self.incarnation, true);
-    for (const start of membership.starts) {
-      view.setUint32(28 + 12 * start.node, start.incarnation, true);
-      writeU64(view, 32 + 12 * start.node, start.boot);
-    }
-    writeBlock(ports, directory, 'member', member, { magic: 'THEMISME', version: 1 });
-    fileSystem.unlink(`${directory}/node`);
-  }
 }
 
 const closed = closedCluster();
@@ -403,35 +376,6 @@ test('nodes of which no file says whose they are make no new cluster', async () 
   assert.is(await codeOfFailure(() => openOnDisk(disk, clusterOptions())), 'THEMIS_FOLDER_INVALID');
 });
 
-test('format 1 is migrated, wherever the power is cut', async () => {
-  const disk = copyOf(await closed);
-  toFormat1(disk);
-  for (const folder of ['', '/node-1', '/node-2', '/node-3']) {
-    disk.fileSystem.syncDirectory(`/cluster${folder}`);
-  }
-  const cuts: ClusterDisk[] = [];
-  const hasMember = (node: number) =>
-    disk.fileSystem.stat(`${nodeFolder('/cluster', node)}/member`) !== null;
-  const watched = new FaultyFileSystem(disk.fileSystem, {
-    onCall: ({ operation, path }, phase) => {
-      if (phase === 'after' || operation !== 'syncDirectory' || ![1, 2, 3].some(hasMember)) return;
-      if (!/^\/cluster(\/node-\d)?$/.test(path)) return;
-      cuts.push(copyOf(disk), {
-        ...copyOf(disk),
-        fileSystem: disk.fileSystem.crash('drop-unsynced'),
-      });
-    },
-  });
-  await (await openOnDisk(disk, clusterOptions(), watched)).close();
-  assert.equal([1, 2, 3].filter(hasMember), []);
-  assert.ok(cuts.length >= 12, `${cuts.length} cuts`);
-  for (const cut of cuts) {
-    const store = await openOnDisk(cut, clusterOptions());
-    assert.equal(await whenWhole(store), [1, 1, 1]);
-    await store.close();
-  }
-});
-
 test('incarnations that format 1 used up are not given again', async () => {
   const disk = copyOf(await closed);
   const ports = { fileSystem: disk.fileSystem, kernel };
@@ -475,7 +419,6 @@ test('format 1 with a lost majority is recovered', async () => {
   toFormat1(disk);
   for (const node of [1, 3]) disk.fileSystem.removeTree(nodeFolder('/cluster', node));
   assert.is(await codeOfFailure(() => openOnDisk(disk, clusterOptions())), 'THEMIS_UNAVAILABLE');
-  assert.ok(disk.fileSystem.stat(`${own}/member`), 'a refusal migrates nothing');
   const store = await openOnDisk(disk, clusterOptions({ recovery: 'unsafe-recover' }));
   assert.equal(await whenWhole(store), [2, 1, 2]);
   await store.close();

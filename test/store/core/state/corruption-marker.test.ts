@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
 import { nodeFileSystem, writeSmallFile } from '../../../../src/runtime/io/index.js';
 import { stateDamage } from '../../../../src/storage/tables/index.js';
+import { migrateFolder } from '../../../../src/store/core/folder/migrations.js';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
@@ -58,6 +59,7 @@ test('the sentence of a release, or a torn marker, keeps its meaning in any fold
     const disk = new MemoryFileSystem();
     disk.makeDirectory('/data');
     writeSmallFile(disk, '/data/state.doubt', Buffer.from(why));
+    migrateFolder(disk, '/data');
     assert.equal(readCorruptionMarker(disk, '/data'), { cause, tables, isWrongRecord, why });
   }
 });
