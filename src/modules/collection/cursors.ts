@@ -24,8 +24,8 @@ export interface CursorQuery {
   readonly reverse: boolean;
   readonly secret: string;
   /**
-   * Releases up to 0.5.0 did not seal cursors, and browsers and jobs may have stored those. Anyone
-   * can forge them, and so probe for the keys that a filter rejects.
+   * A collection without an `id` has given out unsealed cursors, which browsers and jobs may have
+   * stored. Anyone can forge them, and so probe for the keys that a filter rejects.
    */
   readonly takesPlain: boolean;
 }

@@ -41,8 +41,8 @@ export interface StoredShape extends Revisions {
 export interface StoredDefinition {
   readonly format: number;
   /**
-   * Tells the collection from an earlier one of its name. Only its creation sets this. A release up
-   * to 0.5.0 sets neither this nor `secret`, and drops both when it changes the definition.
+   * Tells the collection from an earlier one of its name. Only its creation sets this. The
+   * previous release sets neither this nor `secret`, and drops both when it changes the definition.
    */
   readonly id?: string | undefined;
   /** Seals the cursors in the order of the key. */

@@ -8,7 +8,7 @@
  *
  * The part 999999998 has the era (version-floor.ts), unless that is 0. Parts from 900000000 on have
  * the hashes of keys whose next change is skipped, because the starting snapshot had it. Tag, era
- * and hashes have the form of a shard, so that 0.1.0b accepts them.
+ * and hashes have the form of a shard.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../runtime/base/index.js';
@@ -51,7 +51,7 @@ export interface GivenPosition {
   /** The hashes of the keys whose next change is skipped. */
   readonly skippedKeys: readonly number[];
   readonly era: number;
-  /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: from 0.1.0b. */
+  /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: it names no store. */
   readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
 }
 

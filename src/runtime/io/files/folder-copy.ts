@@ -132,7 +132,7 @@ async function isLinked(from: string, to: string): Promise<boolean> {
   return (await link(from, to).then(() => true, harmless('the file is copied instead'))) ?? false;
 }
 
-/** Keeps holes: the volumes of earlier releases are far longer than their data. */
+/** Keeps holes: a volume may be far longer than its data. */
 function copyData(from: string, to: string, gapBytes = Infinity): Promise<void> {
   return withHandle(open(from, 'r'), async (source) => {
     const { mode, size, blocks } = await source.stat();

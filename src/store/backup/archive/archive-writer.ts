@@ -492,7 +492,7 @@ function isRoutine(kind: RoundKind): boolean {
   return kind === 'tick' || kind === 'backlog';
 }
 
-/** 0.1.0c records no retention, but would have removed the first base once the second was past it. */
+/** Without a recorded retention: the writer removes the first base once the second is past it. */
 function retentionIn(last: ArchiveHeader | undefined, bases: readonly BaseName[]): number {
   const keptMs = (last?.timeMs ?? 0) - (bases[1]?.timeMs ?? Infinity);
   return last?.retentionMs ?? Math.max(limits.archiveRetentionSeconds * 1_000, keptMs);

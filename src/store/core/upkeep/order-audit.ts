@@ -1,7 +1,7 @@
 /**
  * Verifies in the background that no key of the state has a newer version in a lower level of
- * LevelDB, and compacts a key that has (native/leveldb/order.h). The first pass over the tables of
- * an earlier release lets gets stop at the first level again.
+ * LevelDB, and compacts a key that has (native/leveldb/order.h). The first pass over tables of an
+ * unverified order lets gets stop at the first level again.
  */
 import {
   beginningOf,
