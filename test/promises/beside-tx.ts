@@ -225,6 +225,14 @@ export const besideTx: Topic = {
     }
   },
 
+  'no write rests on a scan that missed a write of tx': async ({ db, range, keys: [a, b] }) => {
+    const book = async (tx: Transaction, key: string) => {
+      if ((await db.count(range)) === 0) await tx.put(key, 'booked');
+    };
+    const twice = db.transaction((tx) => book(tx, a).then(() => book(tx, b)));
+    assert.equal([await outcome(twice), await db.count(range)], [nested, 0]);
+  },
+
   'a read in an update finds the updates before it': async ({ db, keys: [a] }) => {
     const routes = { direct: <T>(call: Call<T>) => call(), fromTimer };
     for (const [name, read] of Object.entries(reads)) {

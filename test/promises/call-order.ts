@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
-import { all, hourMs, put, refused, type Topic, times, wrong } from './trial.js';
+import { all, hourMs, outcome, put, refused, type Topic, times, wrong } from './trial.js';
 
 const append = (value = '') => `${value}+`;
 const appendLater = (value = '') => setImmediate(`${value}+`);
@@ -122,6 +122,31 @@ export const callOrder: Topic = {
       return all([...times(3, () => toggle(a)), ...times(2, () => toggle(b))]);
     });
     assert.equal(await db.getMany([a, b, count]), ['v', undefined, '+++++']);
+  },
+
+  'a scan of an update waits for no later update': async ({ db, keys: [a, b, c] }) => {
+    await db.put(c, 'v');
+    await db.transaction((tx) => {
+      let shared: Promise<string[]> | undefined;
+      const change = async () => {
+        await setImmediate();
+        shared ??= tx.values({ gte: c, lte: c }).all();
+        return (await shared)[0];
+      };
+      return all([a, b].map((key) => tx.update(key, change)));
+    });
+    assert.equal(await db.getMany([a, b]), ['v', 'v']);
+  },
+
+  'a scan behind an endless update ends with its transaction': async ({ db, range, keys }) => {
+    let scanned: Promise<unknown> | undefined;
+    const failing = db.transaction(async (tx) => {
+      void outcome(tx.update(keys[0], () => new Promise<string>(() => undefined)));
+      scanned = outcome(tx.keys(range).all());
+      throw new Error('given up');
+    });
+    await outcome(failing);
+    assert.is(await scanned, 'THEMIS_TRANSACTION_ENDED');
   },
 
   'writes of hooks keep their place among updates': async ({ db, prefix }) => {

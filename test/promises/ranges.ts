@@ -163,6 +163,7 @@ export const ranges: Topic = {
       { gte: ['paid', 0], lte: ['paid', 9] },
       { lt: ['paid', '2031'] },
       { gte: ['paid', '2031-01-01T00:00:00.000Z'] },
+      ...[`${new Date(5)}`, '1/3/2030', ''].map((day) => ({ gte: ['paid', day] })),
       { prefix: ['zip', 1234] },
       { gte: ['order', '1'], lt: ['order', Infinity] },
       { prefix: ['order', '3'] },

@@ -19,7 +19,10 @@ export interface PendingCall {
   readonly dependents: PendingCall[];
   /** For an update: the `ended` promises of the calls that its `change` has made. */
   readonly inner: Promise<void>[];
+  /** Rises with each call of the callback. The calls of a `change` have that of their update. */
+  readonly turn: number;
   readonly ended: Promise<void>;
+  readonly end: () => void;
   state: 'waiting' | 'running' | 'ended';
 }
 
@@ -46,6 +49,7 @@ export class CallOrder {
   readonly #queues = new Map<string, PendingCall[]>();
   /** Iterators that are not open yet; later calls of any key wait for them. */
   readonly #scans: PendingCall[] = [];
+  #turns = 0;
 
   get isIdle(): boolean {
     return this.#queues.size === 0 && this.#scans.length === 0;
@@ -68,7 +72,11 @@ export class CallOrder {
   ): Promise<T> {
     const names = [...(keys === 'all' ? this.#queues.keys() : new Set(keys))];
     const owners = this.#ownersOf(caller);
-    const blocked = dependentsOf(owners);
+    const turn = owners[0]?.turn ?? this.#turns++;
+    const isDependent = dependentsOf(owners);
+    // A later update may await the result of this scan, as from a cache.
+    const passesLater = kind === 'read' && keys === 'all';
+    const blocked = (one: PendingCall) => isDependent(one) || (passesLater && one.turn > turn);
     const queues = names.map((name) => this.#queues.get(name) ?? []);
     if (kind === 'write') for (const queue of queues) checkNoCycle(queue, blocked, owners);
     const { promise: ended, resolve: end } = new Deferred();
@@ -78,7 +86,9 @@ export class CallOrder {
       caller,
       dependents,
       inner: [],
+      turn,
       ended,
+      end,
       state: 'waiting',
     };
     owners[0]?.inner.push(ended);
@@ -98,6 +108,11 @@ export class CallOrder {
       this.#remove(call, names);
       end();
     }
+  }
+
+  /** Lets every call start, since the function of an update may never end. */
+  release(): void {
+    for (const call of [...this.#queues.values(), this.#scans].flat()) call.end();
   }
 
   /** The running updates of this transaction that enclose a call, the innermost first. */

@@ -95,8 +95,8 @@ export class CallbackWrites implements RunWrites {
   #written: Map<string, 'put' | 'del'> | null = null;
   /** The keys whose last write is a put that had expired, by their names; null without any. */
   #expired: Map<string, TransactionOperation> | null = null;
-  /** Keys that the callback has read through the database after it had written them. */
-  #readOutdated: Set<string> | null = null;
+  /** The name of a key that the callback has read through the database after it had written it. */
+  #readOutdated: string | undefined;
   /** How often each key was written while an update was pending, from its first update on. */
   #writeCounts: Map<string, number> | null = null;
 
@@ -229,18 +229,14 @@ export class CallbackWrites implements RunWrites {
 
   noteStoredRead(read: readonly Uint8Array[] | KeyRange): void {
     const written = this.#lastWrites();
-    const outdated = isKeyList(read)
-      ? read.map(nameOf).filter((name) => written.has(name))
-      : [...written.keys()].filter((name) => isInRange(name, read));
-    for (const name of outdated) {
-      this.#readOutdated ??= new Set();
-      this.#readOutdated.add(name);
-    }
+    this.#readOutdated ??= isKeyList(read)
+      ? read.map(nameOf).find((name) => written.has(name))
+      : [...written.keys()].find((name) => isInRange(name, read));
   }
 
   /** Throws THEMIS_TRANSACTION_NESTED if a read through the database has missed a write. */
   checkNoOutdatedRead(): void {
-    for (const name of this.#readOutdated ?? []) throw lostOwnWrite(keyOf(name));
+    if (this.#readOutdated !== undefined) throw missedOwnWrite(keyOf(this.#readOutdated));
   }
 
   /** Calls the function of an update. Rejects if its result would undo its own write of the key. */
@@ -252,8 +248,8 @@ export class CallbackWrites implements RunWrites {
     const value = await change();
     if (value === undefined || this.#writeCounts.get(name) === before) return value;
     throw invalid(
-      `The function of an update wrote ${quotedKey(key)} through tx, and its result would undo ` +
-        'that write. Make the two writes one after the other.',
+      `${quotedKey(key)} was written while the function of its update ran, whose result would ` +
+        'undo that write. Make the two writes one after the other.',
     );
   }
 
@@ -296,6 +292,11 @@ export class CallbackWrites implements RunWrites {
     for (const fence of fences) await readFence(this.#attempt, this.#arbitration, fence);
   }
 
+  /** The attempt has ended, so the calls that still wait fail now. */
+  end(): void {
+    this.#order?.release();
+  }
+
   /** Emits the events `clear`, and one event `write` at each level, after the commit. */
   committed(): void {
     if (this.#clearEvents === null && this.#writeEvents === null) return;
@@ -328,8 +329,7 @@ export class CallbackWrites implements RunWrites {
     operations: readonly TransactionOperation[],
     conditions: readonly VersionRead[],
   ): Promise<void> {
-    const outdated = operations.find(({ key }) => this.#readOutdated?.has(nameOf(key)));
-    if (outdated !== undefined) throw lostOwnWrite(outdated.key);
+    this.checkNoOutdatedRead();
     const stored = conditions.filter((condition) => this.#needsStoredVersion(condition));
     const visible = operations.map((operation) => this.#asRead(operation));
     this.#attempt.write(visible);
@@ -389,9 +389,9 @@ export class CallbackWrites implements RunWrites {
   }
 }
 
-function lostOwnWrite(key: Uint8Array): ThemisError {
+function missedOwnWrite(key: Uint8Array): ThemisError {
   const message =
     `The callback of a transaction wrote ${quotedKey(key)}, read it through the database, which ` +
-    'lacks that write, and wrote it again; nothing was written. Read through tx.';
+    'lacks that write, and went on writing; nothing was written. Read through tx.';
   return new ThemisError('THEMIS_TRANSACTION_NESTED', message);
 }

@@ -268,6 +268,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   }
 
   #endRun(): void {
+    this.#latest?.writes.end();
     this.#latest?.scope.end();
   }
 

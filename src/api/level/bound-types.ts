@@ -30,7 +30,14 @@ export function partType(part: unknown): PartType {
   return typeNames[typeNumber(part)] as PartType;
 }
 
-const spelledScalar = /^(?:-?\d+(?:\.\d+)?$|\d{4}-\d\d(?:$|-\d\d\b|-\d\dT)|true$|false$)/;
+/** The empty string is a field of a form that was left blank. */
+const spellings = [
+  /^(?:-?\d+(?:\.\d+)?|true|false|)$/,
+  /^\d{4}-\d\d(?:$|-\d\d\b|-\d\dT)/,
+  /^\d\d?[./]\d\d?[./]\d{4}\b/,
+  /^(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? \w+ \w+ \d{4}\b/,
+];
+const spelledScalar = new RegExp(spellings.map(({ source }) => source).join('|'));
 
 /** An infinity is no converted value: it marks an open end. */
 function isScalar(part: unknown): boolean {
