@@ -343,12 +343,31 @@ export const besideTx: Topic = {
   ),
 
   'a read that no await leads to loses no write': withContext(async ({ db, keys: [a] }) => {
-    await db.put(a, '+');
-    const append = async (tx: Transaction) => tx.put(a, `${await fromTimer(() => db.get(a))}+`);
-    const ends = await all(times(6, () => outcome(db.transaction(append))));
-    assert.is((await db.get(a))?.length, 1 + ends.filter((end) => end === 'ok').length);
-    assert.ok(ends.includes('ok'));
+    for (const [name, read] of Object.entries(reads)) {
+      await db.put(a, '+');
+      const append = async (tx: Transaction) => tx.put(a, `${await fromTimer(() => read(db, a))}+`);
+      const ends = await all(times(6, () => outcome(db.transaction(append))));
+      const appended = ends.filter((end) => end === 'ok').length;
+      assert.equal([name, (await db.get(a))?.length, appended > 0], [name, 1 + appended, true]);
+    }
   }),
+
+  'a count that no await leads to admits no phantom': withContext(async ({ db, range, prefix }) => {
+    const admit = (key: string) => async (tx: Transaction) => {
+      if ((await fromTimer(() => db.count(range))) < 2) await tx.put(key, 'v');
+    };
+    await all(numbered(prefix, 6).map((key) => outcome(db.transaction(admit(key)))));
+    assert.ok((await db.count(range)) <= 2);
+  }),
+
+  'a write in one update fails no other update of its key': async ({ db, keys: [a, b] }) => {
+    const change = (at: number) => async (value?: string) => {
+      if (at === 3) await db.put(b, 'v');
+      return `${value ?? ''}${at}`;
+    };
+    const ends = await all(times(6, (at) => outcome(db.update(a, change(at)))));
+    assert.equal([ends[3], await db.getMany([a, b])], [nested, ['01245', undefined]]);
+  },
 
   'a write that no await leads to spoils two runs at most': withContext(
     async ({ db, keys: [a, b] }) => {

@@ -102,7 +102,7 @@ const guards = ['ifVersion', 'lease', 'sublevel'].flatMap((name): Row[] => {
     ['update', ['a', () => 'v', missing], advice],
     ['increment', ['a', 1, missing], new RegExp(name)],
     ['batch', [[{ type: 'del', key: 'a', sublevel: {} }]], /no sublevel/],
-  ['batch', [[put('a')], missing], advice],
+    ['batch', [[put('a')], missing], advice],
     ['batch', [[{ ...put('a'), ...missing }]], advice],
   ];
 });
@@ -243,6 +243,12 @@ export const mistakes: Topic = {
     for (const { hooks } of [db, db.sublevel(prefix), db.sublevel(prefix, { ttlMs: 1000 })]) {
       await refusesAll(rows, (call) => call(wrong(hooks.prewrite)));
     }
+    const level = db.sublevel(prefix);
+    const wrapped = () => hook();
+    level.hooks.prewrite.add(wrapped);
+    await refused('LEVEL_HOOK_ERROR', level.put('a', 'v'));
+    level.hooks.prewrite.delete(wrapped);
+    await level.put('a', 'v');
   },
 
   'arguments that mean no harm pass': async ({ db, prefix }) => {

@@ -213,6 +213,15 @@ export const ranges: Topic = {
     }
   },
 
+  'a clear notices a stray key that came after its last check': async ({ db, prefix }) => {
+    const level = db.sublevel<Tuple, string>(prefix, { keyEncoding: 'tuple' });
+    await level.put([200], 'v');
+    await level.clear({ lt: [10] });
+    await level.put(['500'], 'v');
+    await refused('THEMIS_CONFIG_INVALID', level.clear({ lt: [10] }));
+    assert.is(await level.count(), 2);
+  },
+
   'a clear that checks its bounds keeps its place among the writes': async ({ db, prefix }) => {
     const level = db.sublevel(prefix, { keyEncoding: 'tuple' });
     await level.put([1], 'before');

@@ -97,6 +97,7 @@ export class CallbackWrites implements RunWrites {
   #expired: Map<string, TransactionOperation> | null = null;
   /** The name of a key that the callback has read through the database after it had written it. */
   #readOutdated: string | undefined;
+  #mayBeOutdated = false;
   /** How often each key was written while an update was pending, from its first update on. */
   #writeCounts: Map<string, number> | null = null;
 
@@ -228,15 +229,23 @@ export class CallbackWrites implements RunWrites {
   }
 
   noteStoredRead(read: readonly Uint8Array[] | KeyRange): void {
-    const written = this.#lastWrites();
-    this.#readOutdated ??= isKeyList(read)
-      ? read.map(nameOf).find((name) => written.has(name))
-      : [...written.keys()].find((name) => isInRange(name, read));
+    this.#readOutdated ??= this.#writtenAmong(read);
   }
 
-  /** Throws THEMIS_TRANSACTION_NESTED if a read through the database has missed a write. */
-  checkNoOutdatedRead(): void {
-    if (this.#readOutdated !== undefined) throw missedOwnWrite(keyOf(this.#readOutdated));
+  noteInheritedRead(read: readonly Uint8Array[] | KeyRange): void {
+    this.#mayBeOutdated ||= this.#writtenAmong(read) !== undefined;
+  }
+
+  /** Whether any read through the database may have missed a write. */
+  get mayHaveReadOutdated(): boolean {
+    return this.#mayBeOutdated || this.#readOutdated !== undefined;
+  }
+
+  #writtenAmong(read: readonly Uint8Array[] | KeyRange): string | undefined {
+    const written = this.#lastWrites();
+    return isKeyList(read)
+      ? read.map(nameOf).find((name) => written.has(name))
+      : [...written.keys()].find((name) => isInRange(name, read));
   }
 
   /** Calls the function of an update. Rejects if its result would undo its own write of the key. */
@@ -329,7 +338,7 @@ export class CallbackWrites implements RunWrites {
     operations: readonly TransactionOperation[],
     conditions: readonly VersionRead[],
   ): Promise<void> {
-    this.checkNoOutdatedRead();
+    if (this.#readOutdated !== undefined) throw missedOwnWrite(keyOf(this.#readOutdated));
     const stored = conditions.filter((condition) => this.#needsStoredVersion(condition));
     const visible = operations.map((operation) => this.#asRead(operation));
     this.#attempt.write(visible);

@@ -357,8 +357,9 @@ export class Transaction<K = string, V = string> {
       : this.#run.writes.changed(this.#storedKey(key(), options), () =>
           runChange(call, () => this.#run.scope.run(change, old)),
         ));
-    // A sole update must find the writes of the updates before it in its group.
-    if (call === undefined) this.#run.writes.checkNoOutdatedRead();
+    if (call === undefined && this.#run.writes.mayHaveReadOutdated) {
+      throw invalid('An update that has missed the writes of its group must run alone.');
+    }
     if (value === undefined) {
       // A function that calls `tx` may have written the key itself.
       if (typeof old === 'object' && !call?.inner.length) {

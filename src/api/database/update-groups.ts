@@ -159,7 +159,8 @@ export class UpdateGroups {
       await this.#transact(applyAll);
     } catch (error) {
       const code = codeOf(error);
-      if (code === 'THEMIS_UNAVAILABLE' || (isSent && !code?.endsWith('_TOO_LARGE'))) throw error;
+      const isRefused = code === 'THEMIS_TRANSACTION_NESTED' || code?.endsWith('_TOO_LARGE');
+      if (code === 'THEMIS_UNAVAILABLE' || (isSent && !isRefused)) throw error;
       // One update may have caused the refusal.
       for (const member of members) await runAlone(member);
       return members.length;

@@ -209,14 +209,15 @@ function foundIn(root: object, prefix: string): FoundTypes {
 
 const rangeNames = ['prefix', 'gt', 'gte', 'lt', 'lte'] as const;
 
-/** Null if the range needs no check. */
-export function boundCheckFor(level: AnyLevel, given: object): BoundCheck | null {
+/** Null if the range needs no check. A clear trusts no earlier one: a stray key may have come. */
+export function boundCheckFor(level: AnyLevel, given: object, isClear: boolean): BoundCheck | null {
   const root = rootOf(level) as object;
   const prefix = root === level ? '' : prefixOf(level);
-  const found = foundIn(root, prefix);
+  const found = isClear ? new FoundTypes() : foundIn(root, prefix);
   const { prefix: start, gt, gte, lt, lte }: TupleRange = given;
   const bounds = [start, gt, gte, lt, lte];
-  const isUnchecked = (one: unknown) => Array.isArray(one) && found.countIn(one) < one.length;
+  const isUnchecked = (one: unknown) =>
+    Array.isArray(one) && found.countIn(one) < one.length && (!isClear || one.some(isScalar));
   // The keys of queues have fixed types.
   if (!bounds.some(isUnchecked) || prefix.includes('!$')) return null;
   // The caller may reuse its arrays.

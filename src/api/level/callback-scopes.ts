@@ -97,6 +97,8 @@ export interface RunWrites {
   addPending(work: Promise<void>): Promise<void>;
   /** The callback has read these keys, or this range, without the run's writes. */
   noteStoredRead(read: readonly Uint8Array[] | KeyRange): void;
+  /** The same for a read that may be another request's. */
+  noteInheritedRead(read: readonly Uint8Array[] | KeyRange): void;
 }
 
 interface ClosableIterator {

@@ -18,7 +18,7 @@ import {
   spanOf,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type CallbackScope, inheritedScope, ownScope } from './callback-scopes.js';
 import { quotedKey } from './key-text.js';
@@ -26,7 +26,6 @@ import { noteObservedWrite } from './observed-writes.js';
 import { whenStored } from './stored-reads.js';
 
 type WrittenKeys = readonly { readonly key: Uint8Array }[] | KeyRange;
-type Found = Uint8Array | boolean | undefined;
 
 /** The open scope of this store whose own call is running. */
 export function callerScope(transactions: Transactions): CallbackScope | null {
@@ -85,41 +84,4 @@ function spanOfKey(name: string): KeySpan {
 export async function joinKey({ attempt, writes }: CallbackScope, key: Uint8Array): Promise<void> {
   writes.noteStoredRead([key]);
   await whenStored(attempt, key);
-}
-
-/**
- * Returns the read. The callback runs again unless its attempt finds what the store has found.
- */
-export function comparedRead<T extends Found | readonly Found[]>(
-  scope: CallbackScope | null,
-  given: readonly Uint8Array[],
-  read: Promise<T>,
-): Promise<T> {
-  if (scope === null) return read;
-  const { attempt, writes } = scope;
-  const keys = given.map((key) => Buffer.from(key));
-  // The reader may change the bytes that it gets.
-  const copies = read.then((found) => ([found].flat() as Found[]).map(copyOf));
-  const compare = async (): Promise<void> => {
-    const found = await copies;
-    const keysOnly = typeof found[0] === 'boolean';
-    const values = await attempt.withoutWrites(() => attempt.getMany(keys, keysOnly));
-    const other = keys.find((_, at) => !isSame(found[at], values[at]));
-    if (other === undefined) return;
-    // Without the wait, the next run would read the same outdated value.
-    await whenStored(attempt, other);
-    attempt.runAgain();
-  };
-  const compared = compare().catch(harmless('the reader has its error, the attempt its conflict'));
-  void writes.addPending(compared);
-  return read;
-}
-
-function copyOf(found: Found): Found {
-  return typeof found === 'object' ? Buffer.from(found) : found;
-}
-
-function isSame(found: Found, value: Buffer | undefined): boolean {
-  if (typeof found === 'boolean') return found === (value !== undefined);
-  return found === undefined || value === undefined ? found === value : value.equals(found);
 }

@@ -63,6 +63,7 @@ export function levelRange<T extends GivenRange>(
   level: AnyLevel,
   options: T,
   isLevelCall = false,
+  isClear = false,
 ): T & BoundCheckOption {
   let range = options;
   for (const name of hasDoubtfulBound(options) ? bounds : []) {
@@ -78,7 +79,7 @@ export function levelRange<T extends GivenRange>(
   checkOrderIsKept(level, range);
   const bounded = hasPrefix ? (narrowed(encodingIn(level, options), range) as T) : range;
   if (!hasTuples) return bounded;
-  const boundCheck = boundCheckFor(level, range);
+  const boundCheck = boundCheckFor(level, range, isClear);
   return boundCheck === null ? bounded : { ...bounded, boundCheck };
 }
 
@@ -142,7 +143,7 @@ export function clearedRange<T extends GivenRange>(
     }
   }
   // abstract-level's test suite has no clear with only two bounds at one end.
-  const range = levelRange(level, options, isLevelCall && given.length - absent.length === 4);
+  const range = levelRange(level, options, isLevelCall && given.length - absent.length === 4, true);
   if ('prefix' in options && isEmpty(options.prefix)) {
     throw invalid('prefix is empty; to delete all keys, call clear().');
   }

@@ -3,7 +3,7 @@ import { AbstractSnapshot } from 'abstract-level';
 import { invalid } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { SnapshotPin } from '../../store/scans/index.js';
-import type { CallbackScope } from './callback-scopes.js';
+import { type CallbackScope, inheritedScope } from './callback-scopes.js';
 import { callerScope } from './calls-beside-tx.js';
 
 /** abstract-level's types leave out the constructor's options. */
@@ -18,6 +18,8 @@ export class ThemisSnapshot extends Snapshot {
   readonly version: number;
   /** @internal The run of the callback that has taken it; its reads join that run while it lasts. */
   readonly takenBy: CallbackScope | null;
+  /** @internal The callback in whose async context it was taken. */
+  readonly inheritedFrom: CallbackScope | null;
   readonly #store: PublicStore;
   readonly #pin: SnapshotPin;
 
@@ -28,6 +30,7 @@ export class ThemisSnapshot extends Snapshot {
     this.#store = store;
     this.version = version;
     this.takenBy = callerScope(store.transactions);
+    this.inheritedFrom = inheritedScope(store.transactions);
     this.#pin = store.pins.grant({ kind: 'snapshot' }, () => this.close());
   }
 
