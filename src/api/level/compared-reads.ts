@@ -2,7 +2,7 @@
  * The inherited reads of a callback: see calls-beside-tx.ts. The store answers them without delay.
  * The attempt repeats each one, which adds it to its checks, and runs again if the answers differ.
  */
-import { harmless, type KeyRange } from '../../runtime/base/index.js';
+import { harmless, isBytes, type KeyRange } from '../../runtime/base/index.js';
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { CallbackScope } from './callback-scopes.js';
@@ -40,18 +40,15 @@ export function comparedCursor(
   return scope === null ? cursor : new ComparedCursor(scope, range, cursor);
 }
 
-/** Call it right before a read of the key whose result the attempt cannot give. */
-export function compareKey(
-  scope: CallbackScope | null,
+/** A later read of the key finds what the attempt finds, or a change that makes it conflict. */
+export async function compareKey(
+  scope: CallbackScope,
   store: PublicStore,
-  key: () => Uint8Array,
-): void {
-  if (scope === null) return;
-  const own = Buffer.from(key());
-  const range = { gte: own, lte: own };
+  key: Uint8Array,
+): Promise<void> {
+  const range = { gte: key, lte: key };
   const cursor = new ComparedCursor(scope, range, store.iterate(range));
-  const read = cursor.nextv(1).finally(() => cursor.close());
-  read.catch(harmless('the read of the key fails, too'));
+  await cursor.nextv(1).finally(() => cursor.close());
 }
 
 /** Makes the commit wait for `differing`, which resolves with a key whose answers differ. */
@@ -134,7 +131,7 @@ async function firstDifference(rows: readonly Row[], cursor: StoreCursor) {
 
 /** A large value counts only as present. */
 function rowOf([key, value]: StoreEntry): readonly [Buffer, Buffer | undefined] {
-  return [Buffer.from(key), value instanceof Uint8Array ? Buffer.from(value) : undefined];
+  return [Buffer.from(key), isBytes(value) ? Buffer.from(value) : undefined];
 }
 
 function copyOf(found: Found): Found {
