@@ -13,7 +13,7 @@ import type {
   SnapshotPart,
 } from '../../../../src/protocols/consensus/index.js';
 import { KiB } from '../../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../../src/runtime/io/index.js';
+import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import {
   adoptSnapshot,
@@ -67,10 +67,12 @@ function world(to: FileSystem = folder()) {
     sourceFor: () => 'snapshot' as const,
     nameAt: (index: number) => ({ index, ballot: 60, chain: 123 }),
   } as const;
+  const group = replica as Pick<PaxosGroup, keyof typeof replica> as PaxosGroup;
   const node = {
     self: { node: 2, incarnation: 1 },
     isRunning: true,
-    runningReplica: () => replica as Pick<PaxosGroup, keyof typeof replica> as PaxosGroup,
+    replica: () => group,
+    runningReplica: () => group,
     send: (_to: number, message: GroupMessage): void => {
       if (message.type === 'snapshot') parts.push(message);
       if (message.type !== 'snapshotProgress') return;
@@ -86,12 +88,20 @@ function world(to: FileSystem = folder()) {
     failed: (_node: number, error: unknown) => failures.push(error),
   };
   const ignore = () => undefined;
+  const noTables = async () => null;
   const sender: SnapshotSender = new SnapshotSender({
     ...common,
-    backend: { timers: memoryTimers(clock), fileSystem: from, kernel: { kernel } } as never,
+    backend: {
+      clock,
+      timers: memoryTimers(clock),
+      random: seededRandom(1),
+      fileSystem: from,
+      kernel: { kernel },
+      compute: noTables,
+    } as never,
     hasWrongRecord: () => false,
     copyRate: {} as never,
-    replica: () => null,
+    replica: () => ({ checkpoint: { alone: noTables } }) as never,
     newest: async () => 40,
     lagging: { copyBegins: ignore, copied: ignore, rebuilt: ignore } as never,
     sessions: () => sessions,
