@@ -35,7 +35,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   },
   'upgrade: node by node under load': upgradeNodeByNode,
   'upgrade: nodes catch up by snapshots of the other build': catchUpBySnapshots,
-  'folder: a current process refuses the release as its owner': refuseEarlierOwner,
+  'folder: processes of the two builds refuse each other': refuseEarlierOwner,
 };
 
 /** Each start of a node gets the flags. */
@@ -237,6 +237,7 @@ async function refuseEarlierOwner({ release, current }: Builds, root: string): P
   const ledger = await write(old, 'old');
   await old.run('close');
   await next.run('open', folder, options);
+  await assert.rejects(old.run('open', folder, options), /shares the store with a later Themis/);
   await next.run('verify', versions, ledger);
   await next.run('close');
 }

@@ -49,7 +49,8 @@ function refuseWrite(scope: CallbackScope, written: WrittenKeys): never {
   const message =
     `The callback of a transaction ${what} through the database. That is refused, and so ` +
     'is the transaction. Use tx, or tx.in(…) for a sublevel, a collection or a queue, ' +
-    'and pass tx to helper functions. Open collections before the transaction.';
+    'and pass tx to helper functions. An update that writes further keys must become a ' +
+    'transaction. Open collections before the transaction.';
   const error = new ThemisError('THEMIS_TRANSACTION_NESTED', message);
   scope.writes.refuse(error);
   throw error;

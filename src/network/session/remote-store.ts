@@ -439,7 +439,7 @@ export function requireUpgradedOwner(greeting: Greeting): void {
 
 /** Closes the connection and throws THEMIS_DEADLINE_EXCEEDED if the owner does not answer. */
 export function greetOwner(caller: Caller, isReader = false): Promise<Greeting> {
-  const greeting = ask(caller, 'greet', { isReader });
+  const greeting = ask(caller, 'greet', { isReader, level: featureLevel });
   return within(runTimers(nodeTimers()), limits.ownerAnswerMs, greeting, (): never => {
     caller.close();
     const message = 'the process that has the store open does not answer; try again in a moment';

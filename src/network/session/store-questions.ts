@@ -1,6 +1,7 @@
 /** Rare calls about a whole store. They share the method `ask`, and travel as JSON. */
 
 import { featureLevel } from '../../protocols/metadata/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { checkEventQuery, type EventQuery } from '../../runtime/events/index.js';
 import { type FramePort, packageVersion } from '../../runtime/io/index.js';
 import { checkedQuestion, type SloQuestion } from '../../runtime/slo/index.js';
@@ -54,12 +55,17 @@ type QuestionHandler = (
 export const questions = {
   greet: async (
     store,
-    { isReader }: { isReader?: boolean },
+    { isReader, level = 0 }: { isReader?: boolean; level?: number },
     { port, owner },
   ): Promise<Greeting> => {
     const { storeId } = store.watches;
     const own = { version: packageVersion(), featureLevel, process: process.pid, storeId };
     if (owner === undefined) return { ...own, ...greetCaller(port) };
+    // Such a handle would become the owner sooner or later, and then fail those of this release.
+    if (level < featureLevel) {
+      const message = `Process ${process.pid} shares the store with a later Themis. Upgrade this program.`;
+      throw new ThemisError('THEMIS_UPGRADE_NEEDED', message);
+    }
     const { version } = await store.changes({});
     // The handles of every release wait for the end of a command.
     const isCommand = isReader !== true && owner.yieldsToWriter();
