@@ -122,10 +122,15 @@ test('a disk is slow when all its writes are, and its node passes the lead to fa
   assert.is(stateAfter(repeated(14, [150]), true, 0, 100), 'ok', 'the processor is busy');
   assert.is(stateAfter([1], true, 1_000), 'hung');
   const slow = { isSlow: true };
-  const targets = (vitals: Record<number, Partial<NodeVitals>>) => {
-    return reliefOf(1, answersOf(clusterOf(3), [1, 2, 3], vitals)).map(({ to }) => to);
+  const targets = (vitals: Record<number, Partial<NodeVitals>>, isBusy = false) => {
+    const answers = answersOf(clusterOf(3), [1, 2, 3], vitals);
+    return reliefOf(
+      1,
+      answers.map((one) => ({ ...one, load: { isBusy, percent: 0, isRestoring: false } })),
+    ).map(({ to }) => to);
   };
-  assert.equal(targets({ 1: slow }), [2, 3, 2]);
+  assert.equal(targets({ 1: slow }, true), [2, 3, 2]);
+  assert.equal(targets({ 1: slow }), [2, 2, 2], 'the shards of a quiet node stay together');
   assert.equal(targets({ 1: slow, 2: slow }), [3, 3, 3]);
   assert.equal(targets({ 1: slow, 2: slow, 3: { isStalled: true } }), []);
 });
