@@ -34,7 +34,13 @@ export {
   type SublevelMethods,
   type SublevelOf,
 } from './sublevel.js';
-export { entryUsage, type ProgressOptions, type RepairOptions, Themis } from './themis.js';
+export {
+  entryUsage,
+  openFolder,
+  type ProgressOptions,
+  type RepairOptions,
+  Themis,
+} from './themis.js';
 export type {
   Transaction,
   Transactional,

@@ -41,8 +41,8 @@ export interface RunningArchive {
   /** Ships the newest writes, for `archiveCloseMs` at most. */
   flush(): Promise<void>;
   /**
-   * Ships the newest writes for as long as the archive makes progress, and stops. With `restore:
-   * 'if-missing'` and writes left, it returns the error that the store's `close` ends with.
+   * Ships the newest writes for as long as the archive makes progress, and stops. With writes
+   * left, it returns the error that the store's `close` rejects with.
    */
   close(): Promise<Error | null>;
 }

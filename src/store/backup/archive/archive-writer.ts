@@ -36,6 +36,8 @@ export interface ArchiveWriterDeps extends JobDeps {
   /** Null leaves the archive's retention as it is. */
   readonly retentionMs: number | null;
   readonly open: () => Promise<ArchiveObjects>;
+  /** Called once the archive has proved to be this store's, before the writer adds to it. */
+  readonly attached: () => Promise<void>;
   /** Called, with the reason, when the archive has missed changes. */
   readonly gap: (why: string) => void;
   /** Called when the archive has every change, but no moment in these times. */
@@ -294,6 +296,7 @@ export class ArchiveWriter {
       head !== null && mayTake && isAbandoned(head, owner, clock.wallMs()) ? null : head;
     requireOwner(archive.location, owned, owner);
     const standing = owned === null ? 'lacks' : await this.#standing(archive, owned, histories);
+    await this.#deps.attached();
     const author = { owner, writer: this.#id, term };
     // A job that was running may have ended with a base that the list lacks.
     if (job === null) await this.keeper.load(archive, bases, head);

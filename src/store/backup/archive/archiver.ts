@@ -32,6 +32,7 @@ import type {
   NodeReport,
   RunningArchive,
 } from '../../contract/index.js';
+import { ArchiveNote } from '../../core/index.js';
 import type { Latch, WriteOrder } from '../../writes/index.js';
 import { Pace } from '../pace.js';
 import { ArchiveMetrics } from './archive-metrics.js';
@@ -91,6 +92,8 @@ export class Archiver implements RunningArchive {
   readonly #asked: AskedProgress;
   readonly #deps: AccessDeps;
   readonly #options: ArchiveOptions;
+  /** Null if the archive's objects are injected. */
+  readonly #note: ArchiveNote | null;
   readonly #access: ReturnType<typeof accessTo>;
   readonly #stop = new AbortController();
   readonly #metrics = new ArchiveMetrics();
@@ -130,7 +133,8 @@ export class Archiver implements RunningArchive {
   ): Promise<Archiver | null> {
     const place = placeOf(folder, options);
     if (place === null) return null;
-    const archiver = new Archiver(place, await readSecret(options.archiveKeyFile), options, deps);
+    const secret = await readSecret(options.archiveKeyFile);
+    const archiver = new Archiver(folder, place, secret, options, deps);
     const found = ArchiveObjects.find(archiver.#access).catch((error: unknown) => {
       if (isLasting(error) && !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
     });
@@ -139,6 +143,7 @@ export class Archiver implements RunningArchive {
   }
 
   private constructor(
+    folder: string,
     place: ArchiveLocation,
     secret: Buffer | null,
     options: ArchiveOptions,
@@ -146,6 +151,7 @@ export class Archiver implements RunningArchive {
   ) {
     this.#deps = deps;
     this.#options = options;
+    this.#note = deps.objects === undefined ? new ArchiveNote(folder) : null;
     this.backpressure = new Backpressure(deps, options.snapshotLogBytes ?? limits.snapshotLogBytes);
     this.#asked = new AskedProgress(deps.clock);
     this.#access = accessTo(place, secret, deps, this.#stop.signal, folderOnThread);
@@ -220,6 +226,8 @@ export class Archiver implements RunningArchive {
     };
     if (this.#writer !== null || writer === undefined) return;
     const { earliestMs, archivedMs, baseMs, lagMs } = writer;
+    const isFirst = this.#known.archivedMs === null && archivedMs !== null;
+    if (isFirst && writer.location === this.#access.location) void this.#remember();
     this.#known = { earliestMs, archivedMs, baseMs };
     this.#safeMs = archivedMs === null ? null : reportedMs - lagMs;
   }
@@ -290,7 +298,7 @@ export class Archiver implements RunningArchive {
     const error = this.#unshipped(`${lacks}, so keep its folder.`);
     if (isIncomplete) this.#subject?.events.record('warn', 'archive incomplete', error.message);
     await this.abort();
-    if (!isIncomplete || this.#order === null) return null;
+    if (!isIncomplete) return null;
     const compared =
       this.#safeHead && this.#writer?.histories?.hasWritesAfter(this.#safeHead.header.shards);
     const hasWrites = await compared?.catch(harmless('an unreadable log counts as unshipped'));
@@ -454,6 +462,12 @@ export class Archiver implements RunningArchive {
     );
   }
 
+  async #remember(): Promise<void> {
+    const { location } = this.#access;
+    if (this.#note?.read() === location) return;
+    await this.#note?.write(location).catch(harmless('the next start writes the note'));
+  }
+
   #succeeded(writer: ArchiveWriter | null, cutMs: number): void {
     this.#state = { name: writer === null ? 'standby' : 'starting' };
     const head = writer?.head ?? null;
@@ -510,6 +524,7 @@ export class Archiver implements RunningArchive {
       leads: () => subject.term() === term,
       signal: this.#stop.signal,
       retentionMs: seconds === undefined ? null : seconds * 1_000,
+      attached: () => this.#remember(),
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),
       advanced: (cutMs) => this.#advanced(cutMs),
       broken: (found) => this.#broken(found),
@@ -537,19 +552,17 @@ export class Archiver implements RunningArchive {
     });
   }
 
-  /**
-   * Creates the archive on first use only. If it disappears later, its drive may just be unmounted.
-   */
+  /** Creates the archive on first use only: where it has been, its drive may just be unmounted. */
   async #open(): Promise<ArchiveObjects> {
-    if (this.#archive === null) {
-      this.#archive = await ArchiveObjects.findOrCreate(this.#access);
-      return this.#archive;
-    }
-    const found = await ArchiveObjects.find(this.#access);
-    if (found?.id === this.#archive.id) return this.#archive;
+    const { location } = this.#access;
+    const isNew = this.#archive === null && this.#note?.read() !== location;
+    const found = await ArchiveObjects[isNew ? 'findOrCreate' : 'find'](this.#access);
+    this.#archive ??= found;
+    if (found !== null && found.id === this.#archive?.id) return this.#archive;
     this.#safeHead = null;
-    const why = found === null ? 'it has disappeared; a restart begins a new one' : replacedText;
-    throw archiveAway(this.#access.location, why);
+    const anew = `To begin a new archive there, delete ${this.#note?.path} and restart`;
+    const why = found === null ? `it has disappeared; mount its drive. ${anew}` : replacedText;
+    throw archiveAway(location, why);
   }
 
   #recordLag({ events }: ArchiveSubject): void {

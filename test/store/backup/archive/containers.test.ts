@@ -155,8 +155,7 @@ for (const layout of [{}, { replicas: 3, shards: 2 }, { shared: true }]) {
   test(`close resolves only when the archive has every write, ${JSON.stringify(layout)}`, () =>
     inFolder(async (at) => {
       const archive = at('archive');
-      const quiet = { archive, restore: 'if-missing', onEvent: () => undefined } as const;
-      const db = await open(at('a'), optionsFor({ ...layout, ...quiet }));
+      const db = await open(at('a'), optionsFor({ ...layout, archive, onEvent: () => undefined }));
       renameSync(archive, at('away'));
       writeFileSync(archive, '');
       await db.put('paid', 'in the outage');

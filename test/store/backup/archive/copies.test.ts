@@ -68,6 +68,7 @@ for (const options of [{}, { replicas: 3, shards: 1 }]) {
     inFolder(async (at) => {
       const archive = at('archive');
       await (await Stepped.open(at('db'), { archive }, options)).close();
+      rmSync(at('db/archive.json'));
       cpSync(at('db'), at('copy'), { recursive: true });
       for (const name of ['copy', 'db']) {
         const db = await open(at(name), optionsFor(options));
@@ -125,6 +126,7 @@ test('with trimmed logs, the store goes on from a new base and its stale copy do
     const first = await withCopy(at);
     await writeAll(first, { n: '1' });
     await first.close();
+    rmSync(at('db/archive.json'));
     for (const [name, state] of Object.entries({ copy: 'fenced', db: 'shipping' })) {
       const db = await open(at(name), { ...small, snapshotLogBytes: 1 * MiB });
       const isKept = () => codeFrom(db.watch({ since: 1 })[Symbol.asyncIterator]().next());
@@ -357,7 +359,7 @@ test('archives, URLs and backups are not taken for each other', () =>
     const backup = await open(at('backup'));
     assert.is((await restoreFrom(source, backup, { range })).written, 0);
     await backup.close();
-    const again = await open(at('db'), small);
+    const again = await open(at('db'), { ...small, archive: at('archive') });
     assert.is(await codeFrom(again.backup(at('backup'))), 'ok');
     await again.close();
   }));

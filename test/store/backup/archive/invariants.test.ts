@@ -87,7 +87,8 @@ for (const layout of [{}, { replicas: 3, shards: 2 }, { inlineBytesMax: 0 }]) {
       const { emitWarning } = process;
       process.emitWarning = (warning) => void warnings.push(String(warning));
       try {
-        await (await open(at('used'), options)).close();
+        const used = await open(at('used'), options);
+        assert.is(await codeFrom(used.close()), 'THEMIS_ARCHIVE_UNAVAILABLE');
       } finally {
         process.emitWarning = emitWarning;
       }

@@ -1,5 +1,5 @@
 /** Every moment of an archive is a state that its store had, whatever happened in between. */
-import { mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restoreFrom } from '../../../../src/api/database/index.js';
@@ -264,6 +264,7 @@ test('a range with a part of a collection is refused, and export and import rest
     };
     const first = await openUsers(at('archive'));
     await first.users.put({ id: 1, name: 'ada' }).finally(() => first.db.close());
+    rmSync(at('db/archive.json'));
     const { db, users } = await openUsers();
     try {
       await users.clear();

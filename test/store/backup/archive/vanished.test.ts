@@ -1,5 +1,5 @@
 /** Objects vanish from an archive: its writer notices, says so, and writes a new base. */
-import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.js';
@@ -13,7 +13,7 @@ import {
   systemRandom,
 } from '../../../../src/runtime/io/index.js';
 import { Archiver } from '../../../../src/store/backup/index.js';
-import { bytes, inFolder, Stepped, small, stateAt } from './archived.js';
+import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
 
 function remove(folder: string, from: number, to?: number): void {
   for (const name of readdirSync(folder).sort().slice(from, to)) rmSync(`${folder}/${name}`);
@@ -170,8 +170,32 @@ for (const later of ['', '2']) {
       assert.match(messageOf(error), 'keep its folder');
       assert.ok(stepped.eventNames.includes('archive incomplete'));
       if (later !== '') return;
+      rmSync(at('db/archive.json'));
       await (await Stepped.open(at('db'), { archive, restore: 'if-missing' })).close();
       assert.equal(await stateAt(archive, null), { n: '1' });
+    }));
+}
+
+for (const layout of [{}, { replicas: 3, shards: 1 }, { shared: true }]) {
+  test(`a store remembers its archive, and its copy does not, ${JSON.stringify(layout)}`, () =>
+    inFolder(async (at) => {
+      const plain = optionsFor({ ...layout, onEvent: () => undefined });
+      const options = { ...plain, archive: at('archive') };
+      const write = async (folder: string, given: typeof plain) => {
+        const db = await open(at(folder), given);
+        await db.put('n', folder).finally(() => db.close());
+      };
+      await write('db', options);
+      assert.match(await write('db', plain).then(String, messageOf), /archive is missing.*delete/);
+      await (await open(at('db'), { ...plain, readOnly: true })).close();
+      cpSync(at('db'), at('copy'), { recursive: true });
+      await write('copy', plain);
+
+      renameSync(at('archive'), at('unmounted'));
+      assert.is(await codeFrom(write('db', options)), 'THEMIS_ARCHIVE_UNAVAILABLE');
+      assert.not(existsSync(at('archive')));
+      rmSync(at('db/archive.json'));
+      await write('db', plain);
     }));
 }
 

@@ -1,0 +1,53 @@
+/**
+ * The note by which the folder of a store or node remembers its archive:
+ *
+ *   archive.json   { folder, archive }
+ *
+ * `folder` is the path that the note was written under, so the note does not bind a copy.
+ */
+import { invalid } from '../../../runtime/base/index.js';
+import type { ValidatedOptions } from '../../../runtime/config/index.js';
+import {
+  canonicalPath,
+  nodeBackgroundFiles,
+  nodeFileSystem,
+  readSmallFile,
+  unlessRefused,
+} from '../../../runtime/io/index.js';
+
+export class ArchiveNote {
+  readonly path: string;
+  readonly #folder: string;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+    this.path = `${folder}/archive.json`;
+  }
+
+  /** The archive's location. Null without a note, in a copy, and if the note is damaged. */
+  read(): string | null {
+    const bytes = unlessRefused(() => readSmallFile(nodeFileSystem(), this.path));
+    if (bytes === null) return null;
+    try {
+      const { folder, archive } = JSON.parse(bytes.toString());
+      return folder === canonicalPath(this.#folder) ? String(archive) : null;
+    } catch {
+      return null;
+    }
+  }
+
+  write(archive: string): Promise<void> {
+    const text = JSON.stringify({ folder: canonicalPath(this.#folder), archive });
+    return nodeBackgroundFiles().replace(this.path, Buffer.from(`${text}\n`));
+  }
+}
+
+/** Throws THEMIS_CONFIG_INVALID if a store would take writes without the archive that it has had. */
+export function requireNotedArchive({ location, archive, readOnly }: ValidatedOptions): void {
+  if (archive !== undefined || readOnly) return;
+  const note = new ArchiveNote(location);
+  const noted = note.read();
+  if (noted === null) return;
+  const advice = `Give it, or readOnly. To stop archiving, delete ${note.path}.`;
+  throw invalid(`archive is missing: the store ${location} has the archive ${noted}. ${advice}`);
+}
