@@ -330,7 +330,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'an outdated copy of the data folder owns the devices',
     file: 'src/storage/device/owner-verdict.js',
-    find: `if (sequence < record.sequence)`,
+    find: `if (sequence > 0 && sequence < record.sequence)`,
     replace: `if (false)`,
     test: 'test/storage/device/device-ownership.test.js',
     expects: 'a rollback to a snapshot of the open store is refused',
@@ -338,7 +338,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a copy beside its original owns the devices',
     file: 'src/storage/device/owner-verdict.js',
-    find: `if (owner !== undefined)`,
+    find: `if (isShared && usesDevice(files, owner, device, record))`,
     replace: `if (false)`,
     test: 'test/storage/device/device-ownership.test.js',
     expects: 'a snapshot beside its original is refused',

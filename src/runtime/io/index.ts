@@ -44,11 +44,10 @@ export {
   hasMark,
   hasOtherName,
   ifReachable,
+  isElsewhere,
   isSameFolder,
   leadsElsewhere,
   markFolder,
-  othersWithMark,
-  siblingsOf,
 } from './files/folder-mark.js';
 export { giveToOwner, otherUserOf } from './files/folder-owner.js';
 export { folderBytes } from './files/folder-size.js';

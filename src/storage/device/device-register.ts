@@ -194,7 +194,7 @@ export class DeviceRegister {
   /** Initializes the folder under its lock; null, or the error that failed the device. */
   async #make(device: Device): Promise<ThemisError | null> {
     const { number, path } = device;
-    const folder = await device.call.run('make-folder', {});
+    const folder = await device.call.run('make-folder', { folder: this.ownership.folder });
     if (folder.kind === 'fault') return device.faulted(folder.fault);
     const refusal = await this.#locks.take(number, path);
     if (refusal !== null) {

@@ -89,8 +89,10 @@ export interface DeviceTaskDeps extends Omit<VolumeWriterDeps, 'setting'> {
 /** Each throws the system's errors. */
 const tasks = {
   /** Makes the folder where there is none, so that it can be locked. */
-  'make-folder': ({ setting }: OnDevice, { fileSystem }) =>
-    makeSyncedFolder(fileSystem, setting.path),
+  'make-folder': ({ setting, folder }: OnDevice & { folder: FolderMark }, { fileSystem }) => {
+    requireInPlace(fileSystem, folder);
+    makeSyncedFolder(fileSystem, setting.path);
+  },
   /** Makes an empty folder a device. */
   initialize: ({ setting, identity }: WithIdentity, { fileSystem, kernel }) => {
     refuseDevice(recognizeFolder(fileSystem, setting.path, kernel), setting.path);

@@ -49,7 +49,7 @@ export {
 } from './fragment-reader.js';
 export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';
 export { type OwnerFiles, readOwner, writeOwner } from './owner-record.js';
-export { notOwner, takeOverCommand } from './owner-verdict.js';
+export { namesAnother, notOwner, takeOverCommand } from './owner-verdict.js';
 export { recognizeFolder, whyNotOwn } from './recognition.js';
 export { type TakeOverReport, takeOverDevices } from './take-over.js';
 export { isSound, readTwin, writeTwin } from './twin-file.js';

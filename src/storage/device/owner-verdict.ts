@@ -9,13 +9,12 @@
  *   none               -                   -             unproven   none was written yet
  *   exists elsewhere   -                   -             copy       cp -a, a snapshot
  *   -                  lower               -             outdated   a rollback
- *   -                  none                no            outdated   copied before the first blob
+ *   -                  -                   no            copy       cp -a, out of sight
  *   -                  none                yes           unproven   a lost table, a downgrade
- *   -                  current             no            moved      mv to another file system
  *   -                  current             yes           owner      mv, a remount, a container
  *
- * `copy` and `outdated` are refused. A `moved` or `unproven` folder may be a copy whose original is
- * out of sight, so it keeps all blobs that exist by then.
+ * `copy` and `outdated` are refused. An owner that is out of sight stays the owner, so a move to
+ * another file system needs a takeover. An `unproven` folder keeps all blobs that exist by then.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import {
@@ -23,10 +22,10 @@ import {
   type FolderMark,
   hasMark,
   ifReachable,
+  isElsewhere,
   isSameFolder,
   leadsElsewhere,
   markFolder,
-  othersWithMark,
   parentOf,
   unchangedFiles,
 } from '../../runtime/io/index.js';
@@ -34,7 +33,7 @@ import { readTable } from './device-table.js';
 import { inspectOwner, type OwnerFiles, type OwnerRecord, ownerName } from './owner-record.js';
 
 export type OwnerVerdict =
-  | { readonly kind: 'owner' | 'moved' | 'unproven' }
+  | { readonly kind: 'owner' | 'unproven' }
   /** `owner` is the path of the folder that owns the device. */
   | { readonly kind: 'copy' | 'outdated'; readonly owner: string };
 
@@ -72,15 +71,22 @@ function judgeOwner(
 ): OwnerVerdict {
   if (record === null) return { kind: 'unproven' };
   const { fileSystem } = files;
-  const others = othersWithMark(fileSystem, directory, record.owner);
-  const owner = others.find((other) => usesDevice(files, other, device, record));
-  if (owner !== undefined) return { kind: 'copy', owner };
-  const outdated = { kind: 'outdated', owner: record.owner.path } as const;
-  const isSame =
-    hasMark(fileSystem, directory, record.owner) || !hasMark(fileSystem, device, record.owned);
-  if (sequence === 0) return isSame ? { kind: 'unproven' } : outdated;
-  if (sequence < record.sequence) return outdated;
-  return { kind: isSame ? 'owner' : 'moved' };
+  const owner = record.owner.path;
+  const isShared = isElsewhere(fileSystem, record.owner, directory);
+  if (isShared && usesDevice(files, owner, device, record)) return { kind: 'copy', owner };
+  if (sequence > 0 && sequence < record.sequence) return { kind: 'outdated', owner };
+  if (namesAnother(fileSystem, record, directory, device)) return { kind: 'copy', owner };
+  return { kind: sequence === 0 ? 'unproven' : 'owner' };
+}
+
+/** Whether the record in `owned` names another folder than `directory`, and is no copied record. */
+export function namesAnother(
+  fileSystem: FileSystem,
+  record: OwnerRecord,
+  directory: string,
+  owned: string,
+): boolean {
+  return !hasMark(fileSystem, directory, record.owner) && hasMark(fileSystem, owned, record.owned);
 }
 
 /** Whether the table in `directory` is current, and names this very folder and not a copy of it. */
@@ -114,7 +120,8 @@ export function takeOverCommand(directory: string): string {
 export function notOwner(directory: string, why: string): ThemisError {
   return new ThemisError(
     'THEMIS_FOLDER_FOREIGN',
-    `${why} To look at this folder, open it with readOnly. To use it in place of the other copy, ` +
-      `run ${takeOverCommand(directory)}, which gives up the data that only the other copy has.`,
+    `${why} To look at this folder, open it with readOnly. If it was moved here, or is to ` +
+      `replace the other copy, run ${takeOverCommand(directory)}, which gives up the data that ` +
+      'only the other copy has.',
   );
 }

@@ -11,6 +11,7 @@
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { closingError, harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
+import { type FolderMark, hasMark, markFolder } from '../../runtime/io/index.js';
 import {
   asThemisError,
   type BlobDraft,
@@ -82,6 +83,8 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   readonly #catalog: BlobCatalog;
   /** The newest record that the open has found in the log. */
   readonly #openedIndex: number;
+  /** The data folder at the open of the store; the devices may be opened much later. */
+  readonly #folder: FolderMark;
   #opening: Promise<OpenedLayer> | null = null;
   #opened: OpenedLayer | null = null;
   #unreferenced: BlobReference[] = [];
@@ -96,6 +99,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     this.#deps = deps;
     this.#catalog = new BlobCatalog(deps.state.store, deps.backend.kernel.kernel);
     this.#openedIndex = deps.log.committedIndex;
+    this.#folder = markFolder(deps.backend.fileSystem, deps.options.location);
   }
 
   /** True once the devices are open. */
@@ -318,6 +322,10 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   #openDevices(classes: BlobClasses, width: number, redundancy: string): Promise<DeviceSet> {
     const { backend, options, state } = this.#deps;
     const { fileSystem, clock, timers, random } = backend;
+    if (!hasMark(fileSystem, options.location, this.#folder)) {
+      const message = `${options.location} was replaced while its store was open. Close the store.`;
+      throw new ThemisError('THEMIS_DEVICE_FAILED', message);
+    }
     return classes.DeviceSet.open({
       ...state.setting.identity,
       fileSystem,

@@ -105,16 +105,16 @@ test('a renamed folder stays the owner, also beside a copy under its old name', 
   assert.not(await keepsValues(`${root}/renamed`));
 });
 
-test('a copy of a hidden original works, and frees nothing until a takeover', async () => {
+test('a copy of a hidden original is refused until a takeover', async () => {
   const { data, copy, outside } = newPaths();
   await put(data, 'a', outside);
   cp('-a', data, copy);
   const hidden = `${temporaryFolder()}/data`;
   fs.renameSync(data, hidden);
-  await clear(copy);
-  assert.ok(await keepsValues(copy));
+  assert.is(await clear(copy).catch(codeOf), refused);
   await holds(hidden, ['a'], { readOnly: true });
   await takeOverFolder(copy, []);
+  await clear(copy);
   assert.not(await keepsValues(copy));
   const fragments = async (db: Themis) => {
     await db.repair();
@@ -122,6 +122,16 @@ test('a copy of a hidden original works, and frees nothing until a takeover', as
   };
   // The history has no room for the value.
   assert.equal(await use(copy, fragments, { snapshotLogBytes: MiB }), [0, 0, 0]);
+});
+
+test('an open store that was moved aside makes no devices in its successor', async () => {
+  const { data, copy } = newPaths();
+  const old = await open(data, { segmentBytes });
+  fs.renameSync(data, copy);
+  await use(data, (db) => db.put('small', 'value'));
+  await old.put('a', large('a')).catch(codeOf);
+  await old.close().catch(codeOf);
+  assert.not(fs.readdirSync(data).some((name) => name.startsWith('device')));
 });
 
 test('a copy with copies of the devices is a store of its own', async () => {
@@ -159,14 +169,15 @@ for (const { name, options, links } of forms) {
       fs.renameSync(`${data}/${link}`, `${drives}/${link}`);
       fs.symlinkSync(`${drives}/${link}`, `${data}/${link}`);
     }
-    cp('-a', data, copy);
-    assert.is(await clear(copy).catch(codeOf), refused, 'before any open has seen the links');
-    fs.rmSync(copy, { recursive: true });
     await holds(data, ['a']);
     cp('-a', data, copy);
     cp('-aL', data, `${copy}-whole`);
     const before = digestsIn(drives);
     assert.is(await clear(copy).catch(codeOf), refused);
+    const hidden = `${temporaryFolder()}/data`;
+    fs.renameSync(data, hidden);
+    assert.is(await clear(copy).catch(codeOf), refused, 'with the original out of sight');
+    fs.renameSync(hidden, data);
     await put(`${copy}-whole`, 'b');
     assert.equal(digestsIn(drives), before);
     await takeOverFolder(copy, []);

@@ -56,7 +56,8 @@ async function settled(): Promise<void> {
 }
 
 const argumentFor = (path: string) => {
-  return { setting: { path, clusterId, deviceId: new Uint8Array(16), kernel: undefined } };
+  const folder = { path: '/data', number: '', birth: null };
+  return { setting: { path, clusterId, deviceId: new Uint8Array(16), kernel: undefined }, folder };
 };
 
 test('one thread serves all devices of all stores, each in the order of its calls', async () => {

@@ -8,9 +8,6 @@ export interface FolderMark extends Pick<Inode, 'number' | 'birth'> {
   readonly path: string;
 }
 
-/** Most entries of a parent that are searched for a renamed folder. */
-const siblingsMax = 1_000;
-
 /** Null if the path leads to nothing that this process may see. Throws other system errors. */
 export function ifReachable<T>(call: () => T): T | null {
   return unlessRefused(call, 'ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP', 'ESTALE', 'ENOTCONN');
@@ -37,22 +34,10 @@ export function isSameFolder(fileSystem: FileSystem, path: string, otherPath: st
   return one.fileSystemId === other.fileSystemId && one.number === other.number;
 }
 
-/** The entries of a path's parent, the path itself included. */
-export function siblingsOf(fileSystem: FileSystem, path: string): string[] {
-  const parent = parentOf(path);
-  const names = ifReachable(() => fileSystem.list(parent)) ?? [];
-  return names.slice(0, siblingsMax).map((name) => `${parent}/${name}`);
-}
-
-/** Folders other than `own` that have the mark: at its path, or under a new name beside that. */
-export function othersWithMark(fileSystem: FileSystem, own: string, mark: FolderMark): string[] {
-  const renamed = hasMark(fileSystem, own, mark) ? [] : siblingsOf(fileSystem, mark.path);
-  const paths = new Set([mark.path, ...renamed]);
-  return [...paths].filter((path) => {
-    // A sibling is any file of any program, and may fail in any way.
-    const attempt = path === mark.path ? ifReachable : unlessRefused;
-    return attempt(() => hasMark(fileSystem, path, mark)) && !isSameFolder(fileSystem, path, own);
-  });
+/** Whether the marked folder is still at its path, and is another folder than `own`. */
+export function isElsewhere(fileSystem: FileSystem, mark: FolderMark, own: string): boolean {
+  const isThere = ifReachable(() => hasMark(fileSystem, mark.path, mark)) === true;
+  return isThere && !isSameFolder(fileSystem, mark.path, own);
 }
 
 /** Whether the entry is a symbolic link or a mount point, which a copy of its parent may share. */

@@ -3,7 +3,7 @@
  *
  *   shared by                      after     an open that writes
  *   hard link to a file            cp -al    replaces the file by a copy of its own
- *   symbolic link to a subfolder   cp -a     is refused while the subfolder's owner has that link
+ *   symbolic link to a subfolder   cp -a     is refused unless it is the subfolder's owner
  *
  * Tables and their parity never change, so they stay shared; volume-files.ts handles volumes. LOCK
  * stays shared too, which keeps the other folder closed while the files are copied.
@@ -11,20 +11,26 @@
 import { eventFileName } from '../../../runtime/events/index.js';
 import {
   type FileSystem,
+  type FolderMark,
   hasOtherName,
+  isElsewhere,
   isIgnoredName,
   isSameFolder,
   leadsElsewhere,
   linkOwnerName,
   markFolder,
-  othersWithMark,
   replaceByCopy,
-  siblingsOf,
   systemFailure,
   unlessRefused,
 } from '../../../runtime/io/index.js';
 import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
-import { notOwner, type OwnerFiles, readOwner, writeOwner } from '../../../storage/device/index.js';
+import {
+  namesAnother,
+  notOwner,
+  type OwnerFiles,
+  readOwner,
+  writeOwner,
+} from '../../../storage/device/index.js';
 import {
   auditFileName,
   completesStore,
@@ -100,36 +106,33 @@ export function nodeFoldersIn(fileSystem: FileSystem, directory: string): string
   return names.filter(isNodeName).map((name) => `${directory}/${name}`);
 }
 
-/** The other folders that own a linked subfolder of this one. */
+/** The other folders, as far as they are visible, that own a linked subfolder of this one. */
 export function linkOwnersOf(files: OwnerFiles, directory: string): string[] {
   const { folders } = findShared(files.fileSystem, directory);
-  return folders.flatMap((link) => otherOwner(files, directory, link) ?? []);
+  return folders.flatMap((link) => {
+    const owner = otherOwner(files, directory, link);
+    return owner !== null && isElsewhere(files.fileSystem, owner, directory) ? owner.path : [];
+  });
 }
 
 function checkLink(files: OwnerFiles, directory: string, link: string): void {
   const owner = otherOwner(files, directory, link);
-  if (owner === undefined) return;
-  const advice = 'a separate copy needs the targets of links, as cp -aL makes it';
-  throw notOwner(directory, `${directory}/${link} leads to files of ${owner}; ${advice}.`);
+  if (owner === null) return;
+  const what = `${directory}/${link} leads to files of another folder, last seen at ${owner.path}`;
+  throw notOwner(directory, `${what}; cp -aL makes a separate copy.`);
 }
 
-function otherOwner(files: OwnerFiles, directory: string, link: string): string | undefined {
+/** An owner that is out of sight stays the owner. A snapshot has the mark of its original. */
+function otherOwner(files: OwnerFiles, directory: string, link: string): FolderMark | null {
   const { fileSystem } = files;
   const path = `${directory}/${link}`;
   const record = unlessRefused(() => readOwner(files, `${path}/${linkOwnerName}`), ...ofDrive);
-  if (record === null) return copyBeside(fileSystem, directory, link);
-  const others = othersWithMark(fileSystem, directory, record.owner);
-  return others.find((other) => isSameFolder(fileSystem, `${other}/${link}`, path));
-}
-
-/** A link that no open has seen has no owner, so neither of two stores that share it may write. */
-function copyBeside(fileSystem: FileSystem, directory: string, link: string): string | undefined {
-  const sharesLink = (other: string): boolean =>
-    isSameFolder(fileSystem, `${other}/${link}`, `${directory}/${link}`) &&
-    leadsElsewhere(fileSystem, `${other}/${link}`) &&
-    !isSameFolder(fileSystem, other, directory) &&
-    fileSystem.list(other).some(completesStore);
-  return siblingsOf(fileSystem, directory).find((other) => unlessRefused(() => sharesLink(other)));
+  if (record === null) return null;
+  const { owner } = record;
+  const isShared =
+    isElsewhere(fileSystem, owner, directory) &&
+    isSameFolder(fileSystem, `${owner.path}/${link}`, path);
+  return isShared || namesAnother(fileSystem, record, directory, path) ? owner : null;
 }
 
 function ownLink(files: OwnerFiles, directory: string, link: string): void {
