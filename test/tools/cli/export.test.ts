@@ -5,34 +5,35 @@ import { storeOf, type Themis } from '../../../src/api/database/index.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import { Machine } from './in-process.js';
 
-/** The first scan fails after two entries. */
-function onOpen(db: Themis): void {
+/** The first scan fails after so many entries. */
+const failingAfter = (entries: number) => (db: Themis) => {
   const store = storeOf(db);
   const iterate = store.iterate.bind(store);
-  store.iterate = (...words) => {
+  const lost = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'A node is lost.'));
+  store.iterate = (range, snapshot) => {
+    const cursor = iterate(range, snapshot);
+    if (range.gte?.toString() !== 'b') return cursor;
     store.iterate = iterate;
-    const cursor = iterate(...words);
     const nextv = cursor.nextv.bind(cursor);
     cursor.nextv = () => {
-      cursor.nextv = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'A node is lost.'));
-      return nextv(2);
+      cursor.nextv = lost;
+      return entries === 0 ? lost() : nextv(entries);
     };
     return cursor;
   };
-}
+};
 
-test('the export goes on in its direction, and up to its limit', async () => {
+test('an export starts over before its first entry, and fails after it', async () => {
   const machine = new Machine();
   await machine.use((db) => db.batch([...'abcde'].map((key) => ({ type: 'put', key, value: '' }))));
-  const exported = async (...flags: string[]): Promise<string> => {
-    const { out, err } = await machine.run(['export', '--dir', 'd', ...flags], { onOpen });
-    assert.match(err, 'after 2 entries, the export is of a later point in time');
-    return Array.from(out.matchAll(/"key":"(.)"/g), ([, key]) => key).join('');
+  const exported = async (entries: number) => {
+    const words = ['export', '--dir', 'd', '--gte', 'b'];
+    const { exit, out } = await machine.run(words, { onOpen: failingAfter(entries) });
+    const keys = Array.from(out.matchAll(/"key":"(.)"/g), ([, key]) => key).join('');
+    return { keys, isComplete: out.includes('"entries"'), hasFailed: exit !== 0 };
   };
-  assert.equal(
-    [await exported('--gte', 'b'), await exported('--reverse'), await exported('--limit', '3')],
-    ['bcde', 'edcba', 'abc'],
-  );
+  assert.equal(await exported(0), { keys: 'bcde', isComplete: true, hasFailed: false });
+  assert.equal(await exported(2), { keys: 'bc', isComplete: false, hasFailed: true });
 });
 
 test.run();

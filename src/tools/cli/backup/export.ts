@@ -38,13 +38,7 @@ export async function run(context: CommandContext): Promise<void> {
   await written.catch(adviseOnLost);
 }
 
-/** The part of a range that follows a key. */
-function restOf(range: KeyRange, key: Uint8Array): KeyRange {
-  const { gte: _, ...upwards } = range;
-  return range.reverse === true ? { ...range, lt: key } : { ...upwards, gt: key };
-}
-
-/** If the node that holds the snapshot fails, the export continues from a new snapshot. */
+/** Reads one snapshot. It takes another after an outage only while it has written nothing. */
 async function exportRange(
   context: CommandContext,
   store: CopiedStore,
@@ -53,34 +47,24 @@ async function exportRange(
   const { terminal, signal, settings, environment } = context;
   const { onLost } = lostListener(context);
   const limit = settings.number('limit') ?? Infinity;
-  /** The keys that are not written yet. */
-  let rest = range;
   let written = 0;
-  /** The entries that were written before the current snapshot. */
-  let before = 0;
-  /** Number of snapshots from which entries were written. */
-  let moments = 0;
+  let isBegun = false;
 
-  const writeRest = async (whole: RestoreSource): Promise<void> => {
+  const writeAll = async (whole: RestoreSource): Promise<void> => {
     const sound = onLost && withoutLostRanges(whole, (lost) => reportRange(onLost, lost));
     const source = sound ? withoutLost(sound, onLost) : whole;
-    const cursor = source.iterate(rest);
+    const cursor = source.iterate(range);
     const limited = readBy(cursor, async (count) => {
       return written < limit ? cursor.nextv(Math.min(count, limit - written)) : [];
     });
     await new EntryReader(limited, async (entries) => {
-      if (written === before && ++moments > 1) {
-        terminal.note(
-          `note: a node was lost; after ${before} entries, the export is of a later point in time\n`,
-        );
-      }
       for (const [key, value, expiresMs] of entries) {
         throwIfAborted(signal);
+        isBegun = true;
         if (value instanceof BlobReference) {
           await writeLarge(context, key, chunksOfKey(key, source.readLarge(value)), expiresMs);
         } else await terminal.write(entryText(key, value, { expiresMs }));
         written++;
-        rest = restOf(rest, key);
       }
     }).readAll();
   };
@@ -91,18 +75,19 @@ async function exportRange(
   const omissions = await repeated(outages, () => sourceOfStore(store, '').omissions());
   for (const finding of omissions?.findings ?? []) terminal.note(`note: ${finding}\n`);
   await terminal.write(`${JSON.stringify(exportHeader)}\n`);
-  await repeated({ ...outages, hasAdvanced: () => written > before }, async () => {
-    before = written;
+  await repeated(outages, async () => {
     const held = new HeldSource(store);
     try {
-      await writeRest(sourceOfStore(store, '', held.version));
+      await writeAll(sourceOfStore(store, '', held.version));
+    } catch (error) {
+      if (!isBegun || !isOutage(error, 'copy')) throw error;
+      const message = `The export lost its snapshot and is incomplete (${error.message}). Repeat it.`;
+      throw new ThemisError('THEMIS_IO', message, error);
     } finally {
       held.release();
     }
   });
-  await terminal.write(
-    `${JSON.stringify({ entries: written, ...(moments > 1 && { moments }) })}\n`,
-  );
+  await terminal.write(`${JSON.stringify({ entries: written })}\n`);
 }
 
 /** Writes a large value in parts, one per line. */
@@ -114,22 +99,13 @@ async function writeLarge(
 ): Promise<void> {
   let marks: EntryMarks = { expiresMs };
   let part: Buffer | null = null;
-  let isBegun = false;
-  try {
-    for await (const chunk of chunks) {
-      throwIfAborted(signal);
-      if (part !== null) {
-        isBegun = true;
-        await terminal.write(entryText(key, part, { ...marks, more: true }));
-        marks = {};
-      }
-      part = Buffer.from(chunk);
+  for await (const chunk of chunks) {
+    throwIfAborted(signal);
+    if (part !== null) {
+      await terminal.write(entryText(key, part, { ...marks, more: true }));
+      marks = {};
     }
-  } catch (error) {
-    if (!isBegun || !isOutage(error, 'copy')) throw error;
-    // A new snapshot may have another value under the key.
-    const message = `The export broke off within a large value (${error.message}). Repeat it.`;
-    throw new ThemisError('THEMIS_IO', message, error);
+    part = Buffer.from(chunk);
   }
   await terminal.write(entryText(key, part ?? Buffer.alloc(0), marks));
 }
