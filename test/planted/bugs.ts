@@ -571,6 +571,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a new leader serves only when',
   },
   {
+    name: 'a new leader forgets the gate of a restore',
+    file: 'src/cluster/replica/shards/shard-territory.js',
+    find: 'committer.restoreGates = gates;',
+    replace: 'committer.restoreGates = new Set();',
+    test: 'test/store/backup/fill-store.test.js',
+    expects: 'a restore undoes no write',
+  },
+  {
     name: 'a deposed leader keeps in its ring what was not committed',
     file: 'src/cluster/replica/shards/shard-log.js',
     find: 'this.#ring.rewind(this.#committedPosition);',

@@ -3,7 +3,8 @@
  *
  *   1  admit   the store is empty, or has an unfinished restore
  *   2  check   read the whole source
- *   3  claim   write the restore record, which refuses new clients and other restores
+ *   3  claim   write the restore record, which refuses other restores, new clients and all writes
+ *              of clients. A new restore then checks again that the store is empty
  *   4  floor   raise the versions of all shards, and record the source's lineage
  *   5  copy    write the differences; after a lost leader, resume at the last key known to be equal
  *   6  finish  delete the record
@@ -93,13 +94,15 @@ class Fill {
       };
     };
     if (this.#deps.isDryRun === true) return copy().then(progress);
-    const wasWhole = await repeated(this.#outages, async () => {
+    let isUntouched = false;
+    await repeated(this.#outages, async () => {
       const found = await this.#admit();
+      if (found?.owner !== this.#owner) isUntouched = !this.#continues(found);
       await this.#claim.take(found, async () => this.#outages.check());
-      return found === null;
     });
-    let isUntouched = wasWhole;
     try {
+      const isEmpty = () => repeated(this.#outages, () => hasNoData(store));
+      if (range === null && isUntouched && !(await isEmpty())) throw this.#notEmpty();
       if (range === null) await repeated(this.#outages, () => this.#succeedSource());
       isUntouched = false;
       await copy();
@@ -119,16 +122,24 @@ class Fill {
    * null.
    */
   async #admit(): Promise<RestoreRecord | null> {
-    const { store, range, location } = this.#deps;
+    const { store, range } = this.#deps;
     // Read the entries first: a concurrent restore writes its record before any entry.
     const isEmpty = range !== null || (await hasNoData(store));
     const found = decodeRestore(await store.get(restoreKey));
     if (range !== null) refuseHalfRestored(found);
-    if (isEmpty || (found?.isRange === false && found.isAwaited !== true)) return found;
+    if (isEmpty || this.#continues(found)) return found;
+    throw this.#notEmpty();
+  }
+
+  #continues(found: RestoreRecord | null): boolean {
+    return found?.isRange === (this.#deps.range !== null) && found.isAwaited !== true;
+  }
+
+  #notEmpty(): ThemisError {
     const message =
-      `${location} has entries or sagas, which a restore would replace; nothing was written. ` +
-      'Restore into a new cluster.';
-    throw new ThemisError('THEMIS_STORE_NOT_EMPTY', message);
+      `${this.#deps.location} has entries or sagas, which a restore would replace; nothing was ` +
+      'written. Restore into a new cluster.';
+    return new ThemisError('THEMIS_STORE_NOT_EMPTY', message);
   }
 
   async #succeedSource(): Promise<void> {

@@ -3,6 +3,9 @@
  * every second, provided that it still owns the record. Another process takes over only after it
  * has seen no change for `takeOverMs`, by its monotonic clock. RestoreFences then refuses the
  * writes of the former owner.
+ *
+ * The restore of a whole cluster also stores a gate in each shard, whose leader then refuses the
+ * writes of clients. The gates are deleted in one commit with the record.
  */
 
 import {
@@ -30,6 +33,7 @@ const pollMs = 200;
  * Attempts to commit a batch whose outcome is unknown. After that the copy compares the keys again.
  */
 const commitsMax = 3;
+const noBytes = new Uint8Array(0);
 
 export interface RestoreClaimDeps extends Timing {
   readonly store: DataStore;
@@ -126,16 +130,44 @@ export class RestoreClaim {
     more: Pick<RestoreRecord, 'isAwaited'> = {},
   ): Promise<void> {
     const { store, describe } = this.#deps;
+    let changed: Uint8Array[] = [];
     const run = async (attempt: Attempt): Promise<void> => {
       const now = decodeRestore(await attempt.get(restoreKey));
       if (!isExpected(now)) throw restoreRunning(now);
-      const [fences, ended] = owner === now?.owner ? [now?.fences] : [[], now?.fences];
-      attempt.write((ended ?? []).map((fence) => ({ type: 'del', key: restoreFenceKey(fence) })));
-      const record = { ...describe(), ...more, owner, beat: ++this.#beat, fences };
+      const [about, before] = [describe(), now?.fences ?? []];
+      const kept = before.filter((fence) =>
+        fence < 0 ? owner !== undefined : owner === now?.owner,
+      );
+      const ended = before.filter((fence) => !kept.includes(fence));
+      const added = owner && !about.isRange ? this.#missingGates(kept) : [];
+      attempt.write(ended.map((fence) => ({ type: 'del', key: restoreFenceKey(fence) })));
+      attempt.write(
+        added.map((gate) => ({ type: 'put', key: restoreFenceKey(gate), value: noBytes })),
+      );
+      changed = [...ended, ...added].filter((fence) => fence < 0).map(restoreFenceKey);
+      const record = { ...about, ...more, owner, beat: ++this.#beat, fences: [...kept, ...added] };
       const [key, value] = [restoreKey, Buffer.from(JSON.stringify(record))];
       attempt.write([owner === undefined ? { type: 'del', key } : { type: 'put', key, value }]);
     };
     const commit = (attempt: Attempt) => attempt.commit(attempt.operations);
-    return this.#writes.take(() => store.transactions.run({ run, commit }, defaultBudget));
+    return this.#writes.take(async () => {
+      await store.transactions.run({ run, commit }, defaultBudget);
+      // Shards apply a commit after its acknowledgement. A read waits for that.
+      await Promise.all(changed.map((gate) => store.get(gate)));
+    });
+  }
+
+  /** A number for each shard without a gate: at first all shards, later one half of a split. */
+  #missingGates(fences: readonly number[]): number[] {
+    const { store } = this.#deps;
+    if (store.shardOf === undefined) return [];
+    const shardOf = (gate: number) => store.shardOf?.(restoreFenceKey(gate));
+    const closed = fences.filter((fence) => fence < 0).map(shardOf);
+    const open = store.watches.logs?.shardsOf({}).filter((shard) => !closed.includes(shard)) ?? [];
+    return open.map((shard) => {
+      let gate = -1;
+      while (shardOf(gate) !== shard) gate--;
+      return gate;
+    });
   }
 }

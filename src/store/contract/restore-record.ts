@@ -23,7 +23,10 @@ export interface RestoreRecord extends UnfinishedRestore {
   readonly owner: string | null;
   /** A heartbeat: it rises while the owner runs. */
   readonly beat: number;
-  /** Numbers of the keys that fence the owner's writes; absent in records of earlier versions. */
+  /**
+   * Numbers of the keys that fence the owner's writes; absent in records of earlier versions.
+   * Negative numbers are the gates, which outlast their owner.
+   */
   readonly fences?: readonly number[];
 }
 

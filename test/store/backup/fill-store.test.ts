@@ -55,6 +55,56 @@ async function versionsIn(db: Themis): Promise<number[]> {
   return entries.map((entry) => must(entry, 'it was restored').version);
 }
 
+/** Every kind of write, on enough keys to reach every shard. */
+async function refusesWrites(db: Themis): Promise<void> {
+  const some = keys.slice(0, 12);
+  const writes = [
+    ...some.map((key) => () => db.put(key, 'paid')),
+    () => db.del('absent'),
+    () => db.put('large', large),
+    () => db.put('absent', 'paid', { ifAbsent: true }),
+    () => db.increment('visits'),
+    () => db.batch(some.map((key) => ({ type: 'del', key }))),
+    () => db.transaction((tx) => tx.put('absent', 'paid')),
+    () => db.clear(),
+    () => db.lease('later', { waitMs: 0 }),
+  ];
+  for (const write of writes) {
+    assert.is(await outcome(write()), 'THEMIS_RESTORE_UNFINISHED', String(write));
+  }
+}
+
+test('a restore undoes no write of a client that was connected before it', async () => {
+  const backup = join(temporaryFolder(), 'backup');
+  await backUpShop(backup);
+  await onSockets(3, async (addresses, nodes) => {
+    const db = await connect(addresses, { insecure: true });
+    // This write falls between the last check for an empty store and the claim.
+    const { take } = RestoreClaim.prototype;
+    RestoreClaim.prototype.take = async function (...given) {
+      RestoreClaim.prototype.take = take;
+      await db.put('key0000', 'paid');
+      return this.take(...given);
+    };
+    assert.is(await outcome(restore(backup, db)), 'THEMIS_STORE_NOT_EMPTY');
+    assert.equal(await db.iterator().all(), [['key0000', 'paid']]);
+    await db.clear();
+
+    const abort = new AbortController();
+    const aborted = restore(backup, db, {
+      signal: abort.signal,
+      onProgress: ({ phase, written }) => phase === 'copy' && written > 0 && abort.abort(),
+    });
+    assert.is(await outcome(aborted), 'THEMIS_ABORTED');
+    // New leaders find the gates.
+    await nodes.find((node) => node.status().groups[1]?.isServing)?.stop();
+    await refusesWrites(db);
+    await restore(backup, db);
+    await Promise.all(keys.slice(0, 12).map((key) => db.put(key, 'paid')));
+    await db.close();
+  });
+});
+
 test('a restore fills a cluster through an interruption and a lost node', async () => {
   const backup = join(temporaryFolder(), 'backup');
   const highest = await backUpShop(backup);
@@ -107,6 +157,9 @@ test('a restore fills a cluster through an interruption and a lost node', async 
     const versions = [...(await versionsIn(app)), (await app.lease('later')).token];
     versions.push(must((await watch.next()).value, 'it saw the restore').version);
     assert.ok(Math.min(...versions) > highest + 64 * logIndexesMax, `${versions}`);
+    await Promise.all(
+      keys.slice(0, 40).map((key) => app.put(key, 'no half of the split is closed')),
+    );
     assert.is(await outcome(restore(backup, db)), 'THEMIS_STORE_NOT_EMPTY');
     const unrelated = await open(`${backup}-blog`);
     await unrelated.backup(`${backup}-of-blog`).finally(() => unrelated.close());

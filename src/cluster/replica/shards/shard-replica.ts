@@ -17,7 +17,7 @@ import {
   type TransactionPeer,
 } from '../../../protocols/transaction/index.js';
 import type { RateLimit } from '../../../runtime/background/index.js';
-import type { ThemisError } from '../../../runtime/base/index.js';
+import type { KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
@@ -36,6 +36,7 @@ import {
   pagesOf,
   ReadCache,
   recordIn,
+  restoreGates,
   type StateDoubts,
   type StoreCursor,
   wholeFrom,
@@ -517,12 +518,13 @@ export class ShardReplica implements StoreReplica {
     // This state cannot serve; the host hands leadership to another replica.
     if (!isApplied && (!this.isStalled || this.log.isBusy)) return;
     const { participant } = this.store.transactionShard;
-    const records = this.store.reader[isApplied ? 'iterate' : 'iteratePending'](
-      recordKeys,
-      committedIndex,
-    );
-    await restoreTransactions(participant, records, () => this.#leadsUnder(ballot));
-    await this.territory.load();
+    const iterate = (range: KeyRange) =>
+      this.store.reader[isApplied ? 'iterate' : 'iteratePending'](range, committedIndex);
+    const [records, gates] = [iterate(recordKeys), iterate(restoreGates)];
+    await Promise.all([
+      restoreTransactions(participant, records, () => this.#leadsUnder(ballot)),
+      this.territory.load(gates),
+    ]);
     await this.#prepareValues();
     if (!this.#leadsUnder(ballot)) return;
     if (this.log.isBusy || this.log.committedIndex !== committedIndex) {

@@ -11,11 +11,15 @@ import {
   shardNumber,
   slotOf,
 } from '../../../protocols/metadata/index.js';
+import { nameOf } from '../../../protocols/transaction/index.js';
 import { isBytes, isThemisError, malformed, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import {
+  belongsToData,
   filtered,
+  type MaybeInternal,
+  pagesOf,
   type StoreCursor,
   type StoreEntry,
   staysWithShard,
@@ -84,9 +88,14 @@ export class ShardTerritory {
    * Throws THEMIS_MESSAGE_INVALID for a key of another shard's slot: no get would find it here, but
    * scans, watches and backups would. Each shard number stands for fixed slots, so an outdated map
    * can decide. A new shard accepts all keys until the map lists it, because a split fills it.
+   * Throws like `checkNotRestoring` for the data of a client.
    */
-  checkOwned(written: readonly { readonly key: Uint8Array }[]): void {
-    const { group, slots } = this.#deps;
+  checkOwned(written: readonly ({ readonly key: Uint8Array } & MaybeInternal)[]): void {
+    const { group, slots, store } = this.#deps;
+    if (store.committer.restoreGates.size > 0) {
+      const isOfClient = written.some((one) => !one.isInternal && belongsToData(one.key));
+      if (isOfClient) this.checkNotRestoring();
+    }
     const map = slots();
     const shard = shardNumber(group, this.generation);
     if (map === null || map.only === shard || group === 0) return;
@@ -94,6 +103,17 @@ export class ShardTerritory {
       if (staysWithShard(key)) continue;
       const slot = this.#slotOf(key);
       if (map.ownerOf(slot) !== shard) this.#checkSlot(slot, map);
+    }
+  }
+
+  /** Throws THEMIS_RESTORE_UNFINISHED. A gate that a split has moved away no longer counts here. */
+  checkNotRestoring(): void {
+    for (const gate of this.#deps.store.committer.restoreGates) {
+      if (!this.owns(Buffer.from(gate, 'latin1'))) continue;
+      const message =
+        'A restore into this cluster is unfinished, and would undo the write. Wait for its end; ' +
+        'if it was interrupted, run it again.';
+      throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
     }
   }
 
@@ -121,8 +141,18 @@ export class ShardTerritory {
     return this.#current.origin;
   }
 
-  /** Reads the record that earlier leaders have committed. */
-  async load(): Promise<void> {
+  /** Reads the record and the gates that earlier leaders have committed. */
+  async load(storedGates: StoreCursor): Promise<void> {
+    const gates = new Set<string>();
+    try {
+      for await (const page of pagesOf(storedGates, 64)) {
+        for (const [key] of page) gates.add(nameOf(key));
+      }
+    } catch (error) {
+      // A shard with lost ranges still serves its other keys.
+      if (!isThemisError(error, 'THEMIS_RANGE_DAMAGED')) throw error;
+    }
+    this.#deps.store.committer.restoreGates = gates;
     this.#current = await this.#read();
   }
 

@@ -57,6 +57,16 @@ export const localKeysStart = reservedKey('local/');
 /** Prefix of the keys that the probes of nodes write. */
 export const probeKeysStart = reservedKey('local/probe/');
 
+/** The gates of a restore: a shard that stores one refuses the writes of clients. */
+export const restoreGates = {
+  gte: reservedKey('local/restore/-'),
+  lt: reservedKey('local/restore/.'),
+};
+
+export function isRestoreGate(key: Uint8Array): boolean {
+  return beginsWith(key, restoreGates.gte);
+}
+
 export function isProbeKey(key: Uint8Array | undefined): boolean {
   return key !== undefined && beginsWith(key, probeKeysStart);
 }
