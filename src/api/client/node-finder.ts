@@ -13,7 +13,14 @@ import {
 } from '../../network/discovery/index.js';
 import { CallAttempt, Deadline, type PeerCalls } from '../../network/resilience/index.js';
 import type { KnownCluster } from '../../network/rpc/index.js';
-import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { isPresent } from '../../protocols/metadata/index.js';
+import {
+  groupBy,
+  hostPortOf,
+  isLoopback,
+  isThemisError,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { type BalancerName, limits } from '../../runtime/config/index.js';
 import { type Runtime, within } from '../../runtime/io/index.js';
 
@@ -25,7 +32,8 @@ export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'keepAlive'>
   readonly zone: string | null;
   readonly isEncrypted: boolean;
   readonly peers: PeerCalls;
-  readonly ask: (address: string, signal: AbortSignal) => Promise<KnownCluster>;
+  /** `isIdOnly`: the caller needs no welcome. */
+  readonly ask: (address: string, signal: AbortSignal, isIdOnly?: boolean) => Promise<KnownCluster>;
 }
 
 /** The last error of each address that was asked; null if it has not answered. */
@@ -89,8 +97,9 @@ export class NodeFinder {
       peers: this.#balancer,
       send: (attempt) => this.#askNoting(attempt, asked),
     });
+    const found = this.#orAnyOther(usual, asked, deadline);
     try {
-      return await this.#orAnyOther(usual, asked, deadline);
+      return await (this.#cluster === null ? this.#ofOneCluster(found) : found);
     } catch (error) {
       if (isThemisError(error, 'THEMIS_UNAVAILABLE')) this.#discovery.refresh();
       throw error;
@@ -100,6 +109,31 @@ export class NodeFinder {
   close(): void {
     this.#isClosed = true;
     this.#discovery.stop();
+  }
+
+  /**
+   * Asks all given addresses while `first` is pending. Throws THEMIS_CLUSTER_FOREIGN. A silent
+   * address gets little time if the cluster lists it, since it is probably a member that is down.
+   */
+  async #ofOneCluster(first: Promise<KnownCluster>): Promise<KnownCluster> {
+    const { ask, timers, isEncrypted } = this.#deps;
+    const given = this.given.filter((address) => isEncrypted || isLocal(address));
+    if (given.length < 2) return first;
+    const ids = new Map<string, string>();
+    const stop = new AbortController();
+    const asked = Promise.allSettled(
+      given.map(async (one) => ids.set(one, (await ask(one, stop.signal, true)).clusterId)),
+    );
+    try {
+      const cluster = await first;
+      const listed = cluster.nodes.filter(isPresent).map(({ address }) => address);
+      const areListed = given.every((address) => listed.includes(address));
+      await within(timers, areListed ? limits.listedNodeMs : limits.firstHedgeMs, asked);
+      requireOneCluster(ids);
+      return cluster;
+    } finally {
+      stop.abort();
+    }
   }
 
   /**
@@ -177,6 +211,17 @@ export class NodeFinder {
     this.#addresses = [...byAddress.keys()];
     this.#balancer.update([...byAddress.values()]);
   }
+}
+
+/** `ids`: the cluster of each address. Throws THEMIS_CLUSTER_FOREIGN. */
+export function requireOneCluster(ids: ReadonlyMap<string, string>): void {
+  const byId = groupBy([...ids.keys()], (address) => ids.get(address));
+  if (byId.size < 2) return;
+  const parts = [...byId].map(([id, addresses]) => `${addresses.join(', ')} to ${id}`);
+  const message =
+    `The endpoints belong to different clusters: ${parts.join('; ')}. Stop the node that ` +
+    'has the address of another, or name the nodes of one cluster.';
+  throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
 }
 
 function isRefusal(error: unknown): error is ThemisError {

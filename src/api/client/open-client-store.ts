@@ -128,7 +128,7 @@ async function openOnce(
       zone,
       peers,
       isEncrypted: certificates !== null,
-      ask: (address, call) => clusterOf(client.shared(address), call, isNew),
+      ask: (address, call, isIdOnly) => clusterOf(client.shared(address), call, isNew && !isIdOnly),
     });
     closing.push(finder);
     await finder.start();

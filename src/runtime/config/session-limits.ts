@@ -119,6 +119,8 @@ export const witnessRestMs = 10_000;
 export const witnessRaceReadsMax = 1_024;
 /** How long a client waits for a node to describe the cluster. */
 export const clientDescribeMs = 10_000;
+/** How long `connect` waits for a silent member to confirm that it is of the same cluster. */
+export const listedNodeMs = 250;
 /** Bytes of unread answers after which a caller's further calls are not served. */
 export const answersWaitingBytesMax = 16 * MiB;
 /** How long a store waits for a calling process that neither reads nor writes. */

@@ -54,6 +54,12 @@ test('one node is enough, whether the other addresses refuse or are silent', asy
   assert.is(await find(refused, refused), 'THEMIS_UNAVAILABLE');
 });
 
+test('one address of another cluster is refused, whichever answers first', async () => {
+  const other: Answer = async () => ({ ...(await described()), clusterId: 'b' });
+  assert.is(await find(other, described), 'THEMIS_CLUSTER_FOREIGN');
+  assert.is(await find(described, other, places.slice(0, 2)), 'THEMIS_CLUSTER_FOREIGN');
+});
+
 test('the reason of the one node that answers is reported', async () => {
   assert.is(await find(denied, refused), 'THEMIS_UNAUTHENTICATED');
 });

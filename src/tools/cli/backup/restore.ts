@@ -6,7 +6,6 @@ import { archiveOptionNames } from '../../../runtime/config/index.js';
 import { giveToOwner } from '../../../runtime/io/index.js';
 import type { BackupReport } from '../../../store/backup/index.js';
 import { isArchiveRestore, type RestoreWork, restoreArchive } from '../archive/restore.js';
-import { refuseSeveralClusters } from '../cluster/read.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
@@ -14,7 +13,6 @@ import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
 import { copied } from './run.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
-  await refuseSeveralClusters(context);
   if (isArchiveRestore(context)) {
     return restoreArchive(context, {
       shown: (work) => copied(context, 'Restore', work),

@@ -7,7 +7,6 @@ import {
   type ReplayListener,
   refuseUrl,
 } from '../../../store/backup/index.js';
-import { refuseSeveralClusters } from '../cluster/read.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
@@ -23,8 +22,7 @@ export async function backup(context: CommandContext): Promise<Answer> {
   if (node !== null) {
     return copied(context, 'Backup', (options) => backUpStoppedNode(node, folder, options));
   }
-  return copied(context, 'Backup', async (options) => {
-    await refuseSeveralClusters(context);
+  return copied(context, 'Backup', (options) => {
     return readStore(context, (store) => store.backup(folder, options));
   });
 }

@@ -1,9 +1,9 @@
 /** Finds the cluster behind a command's endpoints, and checks that they all belong to it. */
 
-import { noAnswer } from '../../../api/client/index.js';
+import { noAnswer, requireOneCluster } from '../../../api/client/index.js';
 import { readNodeFile } from '../../../cluster/replica/index.js';
 import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/rpc/index.js';
-import { groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type FileSystem, runTimers, unlessRefused, within } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
@@ -39,7 +39,7 @@ export async function findCluster(
     const cluster = views.get(address);
     return cluster === undefined ? [] : { address, cluster };
   });
-  requireOneCluster(answers);
+  requireOneCluster(new Map(answers.map(({ address, cluster }) => [address, cluster.clusterId])));
   const first = must(answers[0], 'an endpoint has answered');
   requireOfFolder(context, first);
   // The only node that answers may have the address of a member whose whole cluster is down.
@@ -50,18 +50,6 @@ export async function findCluster(
     context.terminal.note(`note: ${unknown.join(', ')} did not answer, and ${doubt}\n`);
   }
   return first.cluster;
-}
-
-function requireOneCluster(answers: readonly EndpointAnswer[]): void {
-  const byId = groupBy(answers, ({ cluster }) => cluster.clusterId);
-  if (byId.size === 1) return;
-  const parts = [...byId].map(([id, same]) => {
-    return `${same.map(({ address }) => address).join(', ')} to ${id}`;
-  });
-  const message =
-    `The endpoints belong to different clusters: ${parts.join('; ')}. Stop the node that ` +
-    'has the address of another, or name the nodes of one cluster in --endpoints.';
-  throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
 }
 
 /** Checks the address saved in the folder of `--dir`: another node may be using it by now. */

@@ -21,7 +21,6 @@ import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { ClusterReport, ShardComparison } from '../../../store/contract/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
-import { endpointsOf } from '../common/with-store.js';
 import { findCluster } from './given-endpoints.js';
 
 /** Throws as `noAnswer` when none of the endpoints answers. */
@@ -39,18 +38,6 @@ export async function withCluster<T>(
     describe: (client) => findCluster(context, client, endpoints),
   });
   return use(reached).finally(reached.close);
-}
-
-/**
- * For commands that replace data: a client would use whichever cluster answers first. Endpoints
- * that do not answer are left to the client, which waits for them.
- */
-export async function refuseSeveralClusters(context: CommandContext): Promise<void> {
-  if (!endpointsOf(context)?.includes(',')) return;
-  const found = withCluster(context, async () => undefined);
-  await untilAborted(context.signal, found).catch((error: unknown) => {
-    if (!isThemisError(error) || error.code === 'THEMIS_CLUSTER_FOREIGN') throw error;
-  });
 }
 
 /** Needs one node that answers, and no majority. */

@@ -128,18 +128,15 @@ test('of two drained nodes only the earlier may stop, also with the higher numbe
 test('the node of another cluster does not answer for this one', async () => {
   const [member, [silent]] = [must(nodes[0], 'a node'), await freeAddresses(1)];
   await onSockets(1, async ([lone = '']) => {
-    for (const line of [
-      'cluster status',
-      'node drain 1',
-      'shard split 1',
-      'backup /b',
-      'restore /b',
-    ]) {
+    for (const line of ['cluster status', 'node drain 1', 'shard split 1']) {
       for (const endpoints of [`${lone},${member.address}`, `${member.address},${lone}`]) {
         const refusal = /^themis: THEMIS_CLUSTER_FOREIGN: The endpoints belong to different clu/;
         assert.match(await outputOf(line, endpoints), refusal, line);
       }
     }
+    const both = ['--insecure', '--endpoints', `${lone},${member.address}`];
+    const backup = await runCli(['backup', 'b', ...both], { cwd: root });
+    assert.match(backup.err, 'THEMIS_CLUSTER_FOREIGN: The endpoints belong to different clu');
     const note = `note: ${silent} did not answer, and the cluster of ${lone} has no such node`;
     assert.match(await outputOf('cluster status', `${silent},${lone}`), note);
     const settings = JSON.stringify({ endpoints: lone, insecure: true });
