@@ -17,6 +17,7 @@ import {
   generationsMax,
   groupOf,
   type NodeMembership,
+  packetIdOf,
   type SlotMap,
   type Topology,
 } from '../../protocols/metadata/index.js';
@@ -349,7 +350,7 @@ export class ClusterNode {
    * state from which the surviving nodes continue (unsafe-recover.ts).
    */
   async start(forced: ReadonlyMap<number, ForcedGroup> = new Map()): Promise<void> {
-    const { backend, clusterId, membership, network, options, timing } = this.#options;
+    const { backend, membership, network, options, timing } = this.#options;
     const { clock, timers, random } = backend;
     assert(this.#replicaNode === null, 'a node is started once');
     // After an unknown end or a forced log, new records may contradict those in the missing files.
@@ -364,7 +365,7 @@ export class ClusterNode {
     this.#transport = transport;
     this.#replicaNode = new ReplicaNode({
       self: this.self,
-      clusterId,
+      clusterId: packetIdOf(membership.clusterId),
       boot: this.report.boot,
       ballotCeiling: this.report.ballotCeiling,
       hasShortCommand: (block) => block.hasKind(entryKinds.command, isShortCommand),

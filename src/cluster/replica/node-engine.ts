@@ -8,6 +8,7 @@ import {
   ClusterDirectory,
   type GroupMembers,
   shardTitle,
+  storeIdOf,
   type ValueRisk,
 } from '../../protocols/metadata/index.js';
 import type { BackgroundScheduler } from '../../runtime/background/index.js';
@@ -89,7 +90,7 @@ export class NodeEngine {
         ...telemetry,
         backend: { ...machine.member(events), events, background: machine.own.background },
         options: machine.options,
-        clusterId: Buffer.from(clusterId, 'hex'),
+        clusterId: Buffer.from(storeIdOf(clusterId), 'hex'),
         changed: (group) => {
           engine?.reconcile(group);
           options.changed(group);

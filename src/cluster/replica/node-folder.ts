@@ -10,14 +10,19 @@
  *                 zeros up to a whole number of blocks of 4 KiB
  *  end - 4     4  CRC32C of everything before
  *
- * The version is 3 once the cluster's ratchet has moved, so that the previous release refuses the
- * folder. Before that it is 2 if the cluster has or had five replicas, or was founded by zones, and
- * otherwise 1.
+ * The version is 3 once the cluster's ratchet has moved or a recovery has changed its id, so that
+ * the previous release refuses the folder. Before that it is 2 if the cluster has or had five
+ * replicas, or was founded by zones, and otherwise 1.
  *
  * It is written aside, synced and renamed, so that a crash leaves the old one or the new one.
  */
 
-import { isPlacedFounding, type NodeMembership, SlotMap } from '../../protocols/metadata/index.js';
+import {
+  isPlacedFounding,
+  type NodeMembership,
+  SlotMap,
+  storeIdOf,
+} from '../../protocols/metadata/index.js';
 import {
   type FileRepairListener,
   isThemisError,
@@ -224,7 +229,9 @@ function encodeMembership({ membership, nodeId }: NodeFile, kernel: Kernel): Uin
   block.set(text, textOffset);
   const isPlaced = membership.replicasWanted !== undefined || isPlacedFounding(membership);
   const unraised = isPlaced ? placedFormat : plainFormat;
-  sealBlock(kernel, block, membership.level === undefined ? unraised : raisedFormat);
+  const { level, clusterId } = membership;
+  const isRaised = level !== undefined || storeIdOf(clusterId) !== clusterId;
+  sealBlock(kernel, block, isRaised ? raisedFormat : unraised);
   return block;
 }
 

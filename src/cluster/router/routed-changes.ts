@@ -1,6 +1,6 @@
 /** The logs of a router's shards for watches, read at their leaders. */
 
-import { generationOf, groupOf } from '../../protocols/metadata/index.js';
+import { generationOf, groupOf, storeIdOf } from '../../protocols/metadata/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import type { Runtime, TimerHandle, Timers } from '../../runtime/io/index.js';
@@ -39,7 +39,7 @@ export class RoutedChanges implements WatchedLogs {
 
   constructor(deps: RoutedChangesDeps) {
     this.#deps = deps;
-    this.storeId = deps.clusterId;
+    this.storeId = storeIdOf(deps.clusterId);
     this.timers = deps.timers;
     this.keepAlive = deps.keepAlive;
     this.starts = new WatchStarts({ ...deps, newestAt: (shard) => this.#newestAt(shard) });

@@ -35,6 +35,8 @@ export {
   type NodeMembership,
   type NodeStart,
   type NodeVitals,
+  packetIdOf,
+  storeIdOf,
   type ValueRisk,
 } from './introduction.js';
 export type {

@@ -23,9 +23,21 @@ export interface NodeStart extends NodeBoot {
  */
 export type MemberPhase = 'founding' | 'joining' | 'entering' | 'member';
 
+const idDigits = 32;
+
+/** The part of a cluster's id that names its data: files, backups, the archive and watches. */
+export function storeIdOf(clusterId: string): string {
+  return clusterId.slice(0, idDigits);
+}
+
+/** The part of a cluster's id that consensus packets carry. Each recovery changes it. */
+export function packetIdOf(clusterId: string): Uint8Array {
+  return Buffer.from(clusterId.slice(-idDigits), 'hex');
+}
+
 /** A node's membership and topology, as stored in its folder. */
 export interface NodeMembership extends VersionedTopology {
-  /** 32 hexadecimal digits. */
+  /** 32 hexadecimal digits. A recovery adds 32 of its own, in place of an earlier recovery's. */
   readonly clusterId: string;
   readonly phase: MemberPhase;
   /** The node's current start; `boot` is 0 until it has opened its log. */

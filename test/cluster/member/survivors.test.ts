@@ -7,11 +7,21 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import { backUpStoppedNode, open } from '../../../src/api/database/index.js';
-import { planRecovery, recoverCluster } from '../../../src/cluster/member/index.js';
+import {
+  type NodeProcess,
+  planRecovery,
+  type RunningNode,
+  recoverCluster,
+} from '../../../src/cluster/member/index.js';
+import { nodeMachine } from '../../../src/cluster/replica/index.js';
+import { connect, startNode } from '../../../src/index.js';
 import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.js';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import { SystemError } from '../../../src/runtime/io/index.js';
 import { clientOf } from '../../api/server/client-of.js';
+import { onSockets } from '../../api/server/socket-nodes.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { until } from '../../promises/trial.js';
 import { NodeWorld } from './node-world.js';
 
 const keys = Array.from({ length: 20 }, (_, at) => Buffer.from(`key${at}`));
@@ -58,7 +68,7 @@ function damageAll(folder: string, text: string): void {
   }
 }
 
-test('one node of three gives its data back, goes on alone, and fences the others', async () => {
+test('one node of three gives its data back, and goes on as a new cluster', async () => {
   const world = new NodeWorld(3);
   const { machine } = world;
   const [one, two] = [world.folder(1), world.folder(2)];
@@ -78,6 +88,7 @@ test('one node of three gives its data back, goes on alone, and fences the other
     const running = watcher.watches.open({});
     await running.whenStarted();
     const { position } = running;
+    await watcher.close();
     // The others get a directory with a higher revision than the survivor's.
     for (let turn = 0; turn < 8; turn++) {
       await world.change({ kind: turn % 2 === 0 ? 'remove' : 'keep', node: 3 });
@@ -111,17 +122,16 @@ test('one node of three gives its data back, goes on alone, and fences the other
     assert.is(await outcome(world.start(1)), 'THEMIS_FOLDER_INVALID');
     assert.ok((await plan(one)).shards.every(({ mayLoseWrites }) => mayLoseWrites));
     await recoverCluster(machine, [one]);
-    assert.is(await outcome(plan(one, two)), 'THEMIS_FOLDER_INVALID');
+    assert.is(await outcome(plan(one, two)), 'THEMIS_FOLDER_FOREIGN');
 
     await world.startAll([1]);
     client = await clientOf(world);
     assert.equal(await valuesIn(client), ['kept']);
     assert.ok(Math.min(...(await versionsOf(client))) > Math.max(...lostVersions));
-    for (const watch of [running, client.watches.open({}, { position })]) {
-      for (let turn = 0; turn < 5; turn++) await putAll(client, 'new');
-      assert.is(await outcome(watch.next()), 'THEMIS_REVISION_COMPACTED');
-    }
-    await watcher.close();
+    const resumed = client.watches.open({}, { position });
+    for (let turn = 0; turn < 5; turn++) await putAll(client, 'new');
+    assert.is(await outcome(resumed.next()), 'THEMIS_REVISION_COMPACTED');
+    for (const node of [2, 3]) rmSync(world.folder(node), { recursive: true });
     const nodes = await world.startAll([2, 3], {}, [1]);
     await world.until(() => nodes[0].status().groups.every(({ voters }) => voters.length === 3));
     assert.ok(nodes.slice(0, 2).every((node) => must(node.status().incarnation, 'joined') > 1));
@@ -150,27 +160,44 @@ test('nodes that were given up and told to leave hold up no start', async () => 
   }
 });
 
-test('a recovered copy does not start while the nodes that it gave up are a majority', async () => {
-  const world = new NodeWorld(3);
-  const copy = { directory: join(world.root, 'copy') };
-  try {
-    await world.startAll([1, 2, 3]);
-    await caughtUp(world);
-    await world.stop(1);
-    world.copy(1, 'copy');
-    await recoverCluster(world.machine, [copy.directory]);
-    const client = await clientOf(world);
-    await putAll(client, 'later');
-    assert.is(await outcome(world.start(1, copy)), 'LEVEL_LOCKED');
-    await world.startAll([1], {}, [2, 3]);
-    assert.equal(await valuesIn(client), ['later']);
-    await client.close();
-    for (const node of [1, 2, 3]) await world.stop(node);
-    await world.startAll([1], copy);
-  } finally {
-    await world.close();
-  }
-});
+test('a recovered copy and the real nodes run side by side', () =>
+  onSockets(3, async (addresses, [first, second]) => {
+    const [real, copy] = [must(second, 'there are three'), join(temporaryFolder(), 'copy')];
+    const { directory } = (first as NodeProcess).options;
+    await first?.stop();
+    cpSync(directory, copy, { recursive: true });
+    await recoverCluster(nodeMachine(undefined), [copy]);
+    const own = { certificates: null, engine: { computeThreads: 1 } };
+    const nodes = [
+      await startNode({ ...own, directory }),
+      await startNode({ ...own, directory: copy, listen: '127.0.0.1:0' }),
+    ];
+    try {
+      await Promise.all(nodes.map((node) => node.whenReady()));
+      const rehearsed = must(nodes[1], 'there are two');
+      const insecure = { insecure: true };
+      const [db, drill] = await Promise.all([
+        connect(addresses, insecure),
+        connect(rehearsed.address, insecure),
+      ]);
+      await Promise.all([db.put('order', 'paid'), drill.put('order', 'drill')]);
+      const moved = () => rehearsed.status().nodes[0]?.address === rehearsed.address;
+      await until('the copy has its address', moved);
+      assert.equal([await db.get('order'), await drill.get('order')], ['paid', 'drill']);
+      const states = (node: RunningNode) => {
+        return String(node.status().nodes.map(({ state, incarnation }) => state + incarnation));
+      };
+      assert.equal([real, rehearsed].map(states), [
+        'ACTIVE1,ACTIVE1,ACTIVE1',
+        'ACTIVE1,LOST2,LOST2',
+      ]);
+      const mixed = connect([...addresses, rehearsed.address], insecure);
+      assert.is(await outcome(mixed), 'THEMIS_CLUSTER_FOREIGN');
+      await Promise.all([db.close(), drill.close()]);
+    } finally {
+      await Promise.all(nodes.map((node) => node.stop()));
+    }
+  }));
 
 test('folders of copies that were written separately are not recovered together', async () => {
   const world = new NodeWorld(3);
@@ -256,6 +283,14 @@ test('two nodes of five go on when they have every shard between them', async ()
     const moved = join(world.root, 'moved');
     renameSync(world.folder(5), moved);
     assert.is(await outcome(recoverCluster(world.machine, [moved])), 'THEMIS_UNAVAILABLE');
+    // The first attempt ends when one of the folders has the new id.
+    const { files } = world.machine;
+    const replace: typeof files.replace = async (path, bytes) => {
+      if (path === join(moved, 'node')) throw new SystemError('EIO', 'write', path);
+      await files.replace(path, bytes);
+    };
+    const failing = { ...world.machine, files: { ...files, replace } };
+    assert.is(await outcome(recoverCluster(failing, [world.folder(2), moved])), 'THEMIS_IO');
     await recoverCluster(world.machine, [world.folder(2), moved]);
     renameSync(moved, world.folder(5));
     const [node] = await world.startAll([2, 5]);

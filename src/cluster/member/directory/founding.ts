@@ -1,4 +1,4 @@
-/** The topology with which the first node founds a cluster, from all founders' answers. Pure. */
+/** The id and the topology with which the first node founds a cluster. */
 
 import {
   type FoundingPlan,
@@ -8,11 +8,19 @@ import {
   type Topology,
 } from '../../../protocols/metadata/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { Runtime } from '../../../runtime/io/index.js';
 
 /** The newest answer of each other node, by its address. */
 type FounderAnswers = ReadonlyMap<string, Introduction>;
 
 const shardsDefault = 4;
+
+/** 32 hexadecimal digits. */
+export function randomId(random: Runtime['random']): string {
+  const id = Buffer.alloc(16);
+  random.stream('cluster id').fill(id);
+  return id.toString('hex');
+}
 
 /** Any founder may give the number; the handshake refuses founders that differ. */
 export function foundedReplicas(

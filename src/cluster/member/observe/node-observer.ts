@@ -500,8 +500,8 @@ export class NodeObserver {
   }
 
   #peers() {
-    const { record, gossip } = this.#node;
-    const introduced = [...gossip.answers.values()];
+    const { record } = this.#node;
+    const introduced = this.#node.introductions().slice(1);
     return {
       self: record.current?.self.node ?? null,
       nodes: record.current?.nodes ?? [],

@@ -10,7 +10,7 @@ import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import { isDamage, type NodeEngine, type NodeFolder, stoppedError } from '../../replica/index.js';
-import { foundedTopology } from '../directory/founding.js';
+import { foundedTopology, randomId } from '../directory/founding.js';
 import {
   type HandshakeStep,
   isAnnounced,
@@ -23,8 +23,6 @@ import type { KnownJournals } from '../directory/known-journals.js';
 import { foundingPlanOf } from '../directory/known-nodes.js';
 import type { NodeContext } from '../directory/node-context.js';
 import { recoveryAdvice, whyEndLost } from './leaderless.js';
-
-const clusterIdBytes = 16;
 
 export interface PlaceDeps {
   readonly folder: NodeFolder;
@@ -159,12 +157,10 @@ export class PlaceFinder {
   #founded(): NodeMembership {
     const { options, environment, zone, gossip } = this.#node;
     const plan = must(this.#plan, 'a node that founds a cluster has a plan');
-    const id = new Uint8Array(clusterIdBytes);
-    environment.random.stream('cluster id').fill(id);
     const topology = foundedTopology(plan, zone, gossip.answers);
     return {
       ...topology,
-      clusterId: Buffer.from(id).toString('hex'),
+      clusterId: randomId(environment.random),
       phase: 'founding',
       self: { node: 1, incarnation: 1, boot: 0 },
       groups: topology.shards.length,

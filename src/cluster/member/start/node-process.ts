@@ -291,7 +291,8 @@ export class NodeProcess implements RunningNode, NodeContext {
   }
 
   introductions(): Introduction[] {
-    return [this.#introduction(), ...this.gossip.answers.values()];
+    const answers = [...this.gossip.answers.values()];
+    return [this.#introduction(), ...answers.filter((other) => !this.#isForeign(other))];
   }
 
   store(): NodeStore {
@@ -335,7 +336,9 @@ export class NodeProcess implements RunningNode, NodeContext {
         // A nameless probe of the previous release has no level. A join has its own check.
         if (other.membership !== null || other.plan !== null) this.gossip.admit(other);
         await this.#onIntroduction(other);
-        this.gossip.receive(other);
+        // Otherwise an empty folder could join any cluster that lists its address.
+        const isPeer = this.options.peers?.includes(other.address) === true;
+        if (isPeer || !this.#isForeign(other)) this.gossip.receive(other);
         return this.#introduction();
       },
       join: (request) => this.#directory.join(request),
@@ -524,6 +527,11 @@ export class NodeProcess implements RunningNode, NodeContext {
       vitals: this.#failover.vitals(),
       load: this.#transfers.load,
     };
+  }
+
+  /** After a recovery, the addresses of lost nodes may lead to the former cluster. */
+  #isForeign({ membership }: Introduction): boolean {
+    return membership !== null && membership.clusterId !== this.record.current?.clusterId;
   }
 
   #gossipAddresses(): string[] {

@@ -1,14 +1,12 @@
-/** Two checks for which a starting node calls other nodes before it listens. */
+/** A starting node calls its advertised address before it listens. */
 
 import {
   featureLevel,
   type Introduction,
-  isPresent,
   type MetadataCalls,
   type NodeMembership,
 } from '../../../protocols/metadata/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { isFenced } from '../directory/handshake.js';
 import { addressOf, otherNodes } from '../directory/known-nodes.js';
 
 /**
@@ -59,34 +57,4 @@ function holderOf(
   // The other node has moved too, and a DNS name or a forwarded port may still lead to it.
   const isElsewhere = answer.address !== address;
   return isElsewhere && known !== null && addressOf(known, node) !== answer.address ? null : node;
-}
-
-/**
- * Throws LEVEL_LOCKED if this folder was recovered, as in an exercise, while the nodes that it
- * fenced still run with a majority. Its first introduction would stop them, and their later writes
- * would be lost. `address` is this node's.
- */
-export async function refuseGivenUpMajority(
-  address: string,
-  own: NodeMembership,
-  callsOf: (address: string) => MetadataCalls,
-): Promise<void> {
-  const present = own.nodes.filter(({ state }) => state !== 'LEFT');
-  const givenUp = present.filter((record) => record.isFenced);
-  if (2 * givenUp.length < present.length) return;
-  const asked = givenUp.map((record) => askNameless(callsOf(record.address), address));
-  const running = (await Promise.all(asked)).find((answer) => answer && hasMajority(own, answer));
-  if (!running) return;
-  throw new ThemisError(
-    'LEVEL_LOCKED',
-    `The recovery of this folder gave up the node at ${running.address}, which runs with a ` +
-      'majority. This start would discard the writes of that cluster. If that is meant, stop its ' +
-      'nodes first; otherwise start this folder only where it cannot reach them.',
-  );
-}
-
-function hasMajority(own: NodeMembership, { membership: other, heard }: Introduction): boolean {
-  if (other?.clusterId !== own.clusterId || !isFenced(own, other.self)) return false;
-  const voters = other.nodes.filter(isPresent);
-  return 2 * voters.filter(({ node }) => heard.includes(node)).length > voters.length;
 }

@@ -17,7 +17,7 @@ import type { NodeOptions } from '../node.js';
 import type { NodeEnvironment } from '../node-links.js';
 import { refuseRecovering } from '../stopped/apply.js';
 import { NodeProcess } from './node-process.js';
-import { refuseGivenUpMajority, refuseTakenAddress } from './peer-probes.js';
+import { refuseTakenAddress } from './peer-probes.js';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
 export async function startNodeOn(
@@ -45,9 +45,6 @@ export async function startNodeOn(
     const callsOf = (address: string) => environment.links.callsOf(address);
     if (advertised !== null && advertised !== listen) {
       await refuseTakenAddress(advertised, membership, callsOf);
-    }
-    if (membership !== null && environment.owner === undefined) {
-      await refuseGivenUpMajority(advertised ?? listen, membership, callsOf);
     }
     const { events: log, machine, timers, isObserved = false } = environment;
     const deps = { log, files: machine.files, timers };

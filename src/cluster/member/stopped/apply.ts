@@ -27,13 +27,7 @@ import {
 } from '../../replica/index.js';
 import { fenceBoot, newestStarts } from '../directory/handshake.js';
 import type { ForcedLog } from './plan.js';
-import type { StoppedFolder } from './survey.js';
-
-export const recoveringName = 'recovering';
-
-export function isRecovering(fileSystem: FileSystem, directory: string): boolean {
-  return fileSystem.stat(`${directory}/${recoveringName}`) !== null;
-}
+import { isRecovering, type StoppedFolder } from './survey.js';
 
 /** Throws THEMIS_FOLDER_INVALID for a folder whose recovery was interrupted. */
 export function refuseRecovering(fileSystem: FileSystem, directory: string): void {

@@ -3,16 +3,28 @@
  * and the reading of such nodes for its rehearsal and for `backup --dir`.
  */
 
-import { inState, type NodeRecord, type Topology } from '../../../protocols/metadata/index.js';
+import {
+  inState,
+  type NodeRecord,
+  storeIdOf,
+  type Topology,
+} from '../../../protocols/metadata/index.js';
 import { invalid, isThemisError, ThemisError, Undo } from '../../../runtime/base/index.js';
 import { systemFailure } from '../../../runtime/io/index.js';
 import { floorAbove, versionFloorKey } from '../../../storage/state/index.js';
 import { countEntries, sourceOfStore } from '../../../store/backup/index.js';
 import type { NodeMachine } from '../../replica/index.js';
 import type { RoutedStore } from '../../router/index.js';
-import { type Fences, recoveringName, unlinkDurably } from './apply.js';
+import { randomId } from '../directory/founding.js';
+import { unlinkDurably } from './apply.js';
 import { copyNodeFolder, readingDevices, ScratchFolders } from './scratch.js';
-import { absentNodes, newestOf, type StoppedFolder, surveyFolders } from './survey.js';
+import {
+  absentNodes,
+  newestOf,
+  recoveringName,
+  type StoppedFolder,
+  surveyFolders,
+} from './survey.js';
 import { type AbsentShards, Survivors, type SurvivorsPlan } from './survivors.js';
 
 export interface ShardRecovery {
@@ -112,7 +124,10 @@ export function planRecovery(
   });
 }
 
-/** Performs all steps of apply.ts, also after an interruption. */
+/**
+ * Performs all steps of apply.ts, also after an interruption. The survivors get a new cluster id,
+ * so they and the absent nodes refuse each other's calls.
+ */
 export async function recoverCluster(
   machine: NodeMachine,
   directories: readonly string[],
@@ -129,31 +144,27 @@ export async function recoverCluster(
     for (const directory of directories) {
       await machine.files.replace(`${directory}/${recoveringName}`, new Uint8Array(0));
     }
-    await survivors.nodes.fence(fencesOf(folders, newestOf(folders).nodes));
+    const clusterId = storeIdOf(newestOf(folders).clusterId) + randomId(machine.random);
+    const renew = (nodes: readonly NodeRecord[], groups = 0) => {
+      return survivors.nodes.fence({
+        absent: absentNodes(nodes, folders),
+        update: (own) => ({ ...own, clusterId, nodes, groups: Math.max(own.groups, groups) }),
+      });
+    };
+    await renew(newestOf(folders).nodes);
     await survivors.nodes.force(plan.forced);
     await raiseVersions(await survivors.serve(plan), machine.clock.wallMs());
     const directory = await survivors.directory();
     await directory.update((known) => ({ nodes: recoveredNodes(known, folders) }));
     // The directory may list nodes and shards that the folders' copies of it lack.
     const { nodes, shards } = await directory.read();
-    await survivors.nodes.fence(fencesOf(folders, nodes, shards.length));
+    await renew(nodes, shards.length);
     for (const folder of directories) unlinkDurably(machine.fileSystem, folder, recoveringName);
   } catch (error) {
     await undo.runAfterFailure();
     throw systemFailure(`Recovering ${directories.join(', ')}`, error);
   }
   await undo.run();
-}
-
-function fencesOf(
-  folders: readonly StoppedFolder[],
-  nodes: readonly NodeRecord[],
-  groups = 0,
-): Fences {
-  return {
-    absent: absentNodes(nodes, folders),
-    update: (own) => ({ ...own, nodes, groups: Math.max(own.groups, groups) }),
-  };
 }
 
 async function raiseVersions(store: RoutedStore, wallMs: number): Promise<void> {

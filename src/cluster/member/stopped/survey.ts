@@ -7,6 +7,7 @@
  */
 
 import type { NodeMembership, NodeRecord } from '../../../protocols/metadata/index.js';
+import { storeIdOf } from '../../../protocols/metadata/index.js';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { deadLink } from '../../../runtime/io/index.js';
@@ -193,6 +194,12 @@ function checkOwner(
   );
 }
 
+export const recoveringName = 'recovering';
+
+export function isRecovering(fileSystem: NodeMachine['fileSystem'], directory: string): boolean {
+  return fileSystem.stat(`${directory}/${recoveringName}`) !== null;
+}
+
 /** Throws THEMIS_FOLDER_INVALID and THEMIS_FOLDER_FOREIGN unless all are usable together. */
 export function surveyFolders(
   machine: NodeMachine,
@@ -210,7 +217,7 @@ export function surveyFolders(
     if (machine.fileSystem.stat(path) === null) {
       throw invalid(`${path} is missing. Put it back, or use the folders of other nodes.`);
     }
-    for (const earlier of folders.slice(0, at)) checkPair(earlier, folder);
+    for (const earlier of folders.slice(0, at)) checkPair(machine, earlier, folder);
   }
   const all = folders.map(({ membership }) => membership);
   for (const { directory, membership } of folders) {
@@ -221,9 +228,14 @@ export function surveyFolders(
   return folders;
 }
 
-function checkPair(a: StoppedFolder, b: StoppedFolder): void {
+function checkPair({ fileSystem }: NodeMachine, a: StoppedFolder, b: StoppedFolder): void {
   const both = `${a.directory} and ${b.directory}`;
-  if (a.membership.clusterId !== b.membership.clusterId) {
+  // An interrupted recovery may have given its id to only some of the folders.
+  const isResumed = [a, b].every(({ directory }) => isRecovering(fileSystem, directory));
+  const [one, other] = [a, b].map(({ membership: { clusterId } }) => {
+    return isResumed ? storeIdOf(clusterId) : clusterId;
+  });
+  if (one !== other) {
     const message = `${both} are of different clusters. Name the folders of one.`;
     throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
   }

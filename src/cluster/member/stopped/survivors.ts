@@ -20,10 +20,10 @@ import {
 } from '../../replica/index.js';
 import { RoutedStore, ShardLeader } from '../../router/index.js';
 import { SlotMover } from '../directory/slot-mover.js';
-import { isRecovering, StoppedNodes } from './apply.js';
+import { StoppedNodes } from './apply.js';
 import { forkedLogs } from './findings.js';
 import { type ForcedLog, planFor } from './plan.js';
-import { absentNodes, newestOf, type StoppedFolder } from './survey.js';
+import { absentNodes, isRecovering, newestOf, type StoppedFolder } from './survey.js';
 
 type KnownShards = Pick<Topology, 'shards' | 'slots'>;
 

@@ -134,7 +134,7 @@ export function membershipMessage(membership: NodeMembership): Membership {
 export function membershipOf(message: Membership | undefined): NodeMembership {
   const told = present(message, 'membership');
   const { clusterId, phase, self, groups, founders, revision, starts, segmentBytes } = told;
-  if (clusterId.length !== 16) throw malformed('The id of a cluster has 16 bytes.');
+  if (![16, 32].includes(clusterId.length)) throw malformed("A cluster's id has 16 or 32 bytes.");
   return {
     clusterId: clusterId.toString('hex'),
     phase: nameOf(phases, phase),

@@ -78,8 +78,8 @@ function planText(plan: RecoveryPlan): string {
   const more = lostValues > lostKeys.length ? '    ...\n' : '';
   const large = `- ${plural(lostValues, 'large value', 'large values')} with too few fragments:\n`;
   return [
-    `Cluster ${clusterId} goes on with ${nodesText(survivors)}, and ${plural(entries, 'entry', 'entries')}.\n`,
-    others === '' ? '' : `Given up and fenced: ${escapedLine(others)}.\n`,
+    `A new cluster succeeds ${clusterId}, with ${nodesText(survivors)} and ${plural(entries, 'entry', 'entries')}.\n`,
+    others === '' ? '' : `Left out: ${escapedLine(others)}.\n`,
     `\n${table}\nMay be lost:\n`,
     '- acknowledged writes that only the other nodes stored: the last ones, or all since a\n',
     '  survivor was stopped or cut off\n',
