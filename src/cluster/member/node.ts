@@ -59,8 +59,8 @@ export interface NodeOptions extends FailoverOptions {
   readonly advertise?: string | undefined;
   /**
    * Addresses of the nodes that create the cluster, the same list in the same order at each.
-   * A list without this node makes this node join the cluster of those nodes. Default: this node
-   * creates a cluster alone.
+   * A list without this node makes this node join the cluster of those nodes. An empty folder
+   * needs it, except on loopback or port 0: there, the node creates a cluster alone by default.
    */
   readonly peers?: readonly string[] | undefined;
   /** Folder with ca.crt, node.crt and node.key. Null: plaintext, on loopback addresses only. */

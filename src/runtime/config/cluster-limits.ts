@@ -16,6 +16,8 @@ export const nodeFileBytesMax = 1 * MiB;
 export const startGossipMs = 100;
 /** Gossip interval afterwards. */
 export const gossipMs = 1_000;
+/** How long an empty node without peers listens for gossip before it creates a cluster. */
+export const claimMs = 2_000;
 /** Peers that a node asks per gossip round, on average. The metadata leader gossips with all. */
 export const peersOfRoundMax = 8;
 /** Rounds of gossip without a change after which a healthy node is calm, and skips rounds. */

@@ -66,13 +66,15 @@ test('a node that listens on all addresses needs one to advertise, once', async 
   const steps: [listen: string, advertise: string | undefined, expected: RegExp][] = [
     ['0.0.0.0:7101', undefined, refused],
     ['[::]:7101', undefined, refused],
+    ['0.0.0.0:7101', 'db-2:7101', /is empty, and peers .* is missing/],
     ['0.0.0.0:7101', 'db-1:7101', /^db-1:7101$/],
     ['[::]:7101', undefined, /^db-1:7101$/],
     ['0.0.0.0:7102', undefined, refused],
   ];
   try {
     for (const [listen, advertise, expected] of steps) {
-      const started = world.startAll([1], { listen, advertise, peers: [], shards: 1 });
+      const peers = advertise === 'db-1:7101' ? [advertise] : [];
+      const started = world.startAll([1], { listen, advertise, peers, shards: 1 });
       assert.match(await started.then(([node]) => node.address, messageOf), expected);
       await world.stop(1);
     }
@@ -129,7 +131,7 @@ test('an address is free if its node has left, is fenced, or has moved, too', as
   }
 });
 
-test('a node that founds a cluster at the address of a member says so, once', async () => {
+test('at the address of a member, a node founds a cluster only on request', async () => {
   const root = temporaryFolder();
   const [first = '', second = ''] = await freeAddresses(2);
   const engine = { computeThreads: 1, segmentBytes: 2 << 20 };
@@ -139,11 +141,15 @@ test('a node that founds a cluster at the address of a member says so, once', as
     await node.whenReady();
     return node;
   };
-  const founder = await start('founder', first, { shards: 1 });
+  const founder = await start('founder', first, { shards: 1, peers: [first] });
   const joiner = await start('joiner', second, { peers: [first] });
   await founder.stop();
+  await until('it misses the founder', async () => (await joiner.health()).verdict !== 'healthy');
+  const unasked = await start('wiped', first, {}).then((node) => node.stop(), String);
+  assert.match(String(unasked), `the cluster of ${second} lists ${first}. Give peers`);
   const claims: string[] = [];
   const wiped = await start('wiped', first, {
+    peers: [first],
     shards: 1,
     onEvent: ({ event, message }) => event === 'address claimed' && claims.push(message),
   });

@@ -6,7 +6,7 @@ import {
   type Introduction,
   type NodeMembership,
 } from '../../../protocols/metadata/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { hostPortOf, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import { isDamage, type NodeEngine, type NodeFolder, stoppedError } from '../../replica/index.js';
@@ -41,6 +41,8 @@ export class PlaceFinder {
   readonly #node: NodeContext;
   readonly #deps: PlaceDeps;
   readonly #plan: FoundingPlan | null;
+  /** Monotonic. A node without peers first gives a running cluster time to claim its address. */
+  readonly #foundsAtMs: number;
   /** Why the folder's data cannot be used, or null. */
   #damage: ThemisError | null = null;
   /** Since when another process runs under this node's name (monotonic), or null. */
@@ -53,6 +55,9 @@ export class PlaceFinder {
     this.#node = node;
     this.#deps = deps;
     this.#plan = foundingPlanOf(node.options, node.address);
+    const { peers = [], listen = '' } = node.options;
+    const mayBeListed = peers.length === 0 && hostPortOf(listen)?.port !== 0;
+    this.#foundsAtMs = node.environment.clock.monotonicMs() + (mayBeListed ? limits.claimMs : 0);
   }
 
   /** Resolves with an engine whose start the others have stored; it sends nothing yet. */
@@ -124,6 +129,10 @@ export class PlaceFinder {
       case 'refuse':
         throw step.error;
       case 'found': {
+        if (environment.clock.monotonicMs() < this.#foundsAtMs) {
+          waits('it has no peers, and listens for a cluster that lists its address');
+          return false;
+        }
         // From the answers that chose this step: gossip may replace them before the update runs.
         const founded = this.#founded();
         await record.update(() => founded);

@@ -455,6 +455,11 @@ export class NodeProcess implements RunningNode, NodeContext {
   async #onIntroduction(other: Introduction): Promise<void> {
     const { membership, led, journals = [] } = other;
     if (membership === null || this.#closing !== null) return;
+    const isListed = addressesOf(membership).includes(this.#address);
+    if (isListed && this.record.current === null && !this.options.peers?.length) {
+      const what = `The folder is empty, and the cluster of ${other.address} lists ${this.#address}`;
+      return this.fail(invalid(`${what}. Give peers (--peers) to replace that node.`));
+    }
     this.#failover.received(other);
     try {
       await this.record.update((own) => own && merged(own, membership));

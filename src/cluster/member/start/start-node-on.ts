@@ -9,7 +9,13 @@
  */
 
 import { unnamedZone } from '../../../protocols/metadata/index.js';
-import { hostPortOf, invalid, isWildcard, ThemisError } from '../../../runtime/base/index.js';
+import {
+  hostPortOf,
+  invalid,
+  isLoopback,
+  isWildcard,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { EventFile } from '../../../runtime/events/index.js';
 import { absolute } from '../../../store/core/index.js';
 import { NodeFolder, refuseDiverged } from '../../replica/index.js';
@@ -41,7 +47,7 @@ export async function startNodeOn(
       throw invalid(`${directory} is empty: a first start needs the option listen.`);
     }
     const advertised = options.advertise ?? addressBehind(listen, known?.address);
-    if (membership === null) checkSpare(options, advertised ?? listen);
+    if (membership === null) checkFounder(options, advertised ?? listen);
     const callsOf = (address: string) => environment.links.callsOf(address);
     if (advertised !== null && advertised !== listen) {
       await refuseTakenAddress(advertised, membership, callsOf);
@@ -65,9 +71,17 @@ export async function startNodeOn(
   }
 }
 
-function checkSpare({ spare, peers = [] }: NodeOptions, address: string): void {
-  if (spare !== true || (peers.length > 0 && !peers.includes(address))) return;
-  throw invalid('A spare founds no cluster: give peers that name other nodes, and not this one.');
+/** For an empty folder. Only a trial, which no other machine can reach, needs no peers. */
+function checkFounder({ directory, spare, peers = [] }: NodeOptions, address: string): void {
+  if (spare === true && (peers.length === 0 || peers.includes(address))) {
+    throw invalid('A spare founds no cluster: give peers that name other nodes, and not this one.');
+  }
+  const own = hostPortOf(address);
+  if (peers.length > 0 || own === null || own.port === 0 || isLoopback(own.host)) return;
+  throw invalid(
+    `${directory} is empty, and peers (--peers) is missing. Name the nodes of its cluster, or ` +
+      `only ${address} to create a cluster of this node alone.`,
+  );
 }
 
 /** The address to advertise for a wildcard `listen`: that of the last start. Otherwise null. */

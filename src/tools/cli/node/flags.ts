@@ -33,7 +33,7 @@ export const nodeFlags: readonly Flag[] = [
     kind: 'list',
     placeholder: 'host:port,...',
     description:
-      'all nodes that create the cluster, in the same order at each; none: this one alone',
+      'all nodes that create the cluster, in the same order at each; optional on loopback',
   },
   {
     key: 'certs',

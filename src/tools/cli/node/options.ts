@@ -46,7 +46,7 @@ function peersOf(context: CommandContext): string[] | undefined {
   if (peers.length > 0) return peers;
   const isMember = environment.fileSystem.stat(join(storeFolder(context), nodeFileName)) !== null;
   if (place === null || isMember || settings.source('peers') === 'file') return undefined;
-  throw usageError(`${place} is empty; name the nodes, or leave it out to run this one alone`);
+  throw usageError(`${place} is empty; name the nodes, or only this one to run it alone`);
 }
 
 /** Paths are absolute, since later starts reuse them. An empty value overrides the last start's. */
