@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../src/index.js';
+import { connect, open } from '../../src/index.js';
 import { identityOf } from '../../src/network/security/index.js';
 import { codeOf, inParallel, must } from '../../src/runtime/base/index.js';
 import type { InjectedFaults } from '../../src/runtime/io/index.js';
@@ -47,8 +47,8 @@ async function restartAll(...flags: readonly string[]): Promise<void> {
   await site.whenHealthy();
 }
 
-async function beginArchive(): Promise<void> {
-  await restartAll('--archive', archive);
+async function beginArchive(...flags: string[]): Promise<void> {
+  await restartAll('--archive', archive, ...flags);
   await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
 }
 
@@ -233,8 +233,9 @@ const incidents: Record<string, Incident> = {
   },
   ThemisArchiveFenced: {
     cause: async () => {
-      await beginArchive();
-      await site.shell('env -u THEMIS_ENDPOINTS themis restore "$ARCHIVE" --dir ./restored --yes');
+      await beginArchive('--restore', 'if-missing');
+      const options = { archive, restore: 'if-missing', onEvent: () => undefined } as const;
+      await eventually(async () => (await open(join(site.folder, 'successor'), options)).close());
     },
     restart: async () => {
       for (const node of [1, 2, 3]) {

@@ -8,10 +8,10 @@ function bug(name: string, file: string, find: string, replace: string): Simulat
 
 export const archiveBugs: readonly SimulatedBug[] = [
   bug(
-    'a restored store inherits the writes that its restore has undone',
-    'ownership',
-    'position.segment === number && header.chainBytes === chainBytes',
-    'true',
+    'a restore follows the branch that a restored store has replaced',
+    'branches',
+    'hasTime || !replaced.has(archive.name)',
+    "hasTime || archive.name === 'main'",
   ),
   bug(
     'a chain without a base counts as shipped',

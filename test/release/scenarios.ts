@@ -155,7 +155,7 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
 async function verifyArchive(build: Build, archive: string, copy: string, ledger: Ledger) {
   const { spans } = JSON.parse(await command(build, 'archive', 'verify', archive, '--json'));
   assert.equal(spans.length, 1, `the archive has a gap: ${JSON.stringify(spans)}`);
-  await command(build, 'restore', archive, '--dir', copy, '--copy');
+  await command(build, 'restore', archive, '--dir', copy);
   const application = new Application(build);
   await application.run('open', copy, { createIfMissing: false });
   await application.run('verify', null, ledger);

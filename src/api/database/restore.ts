@@ -166,22 +166,20 @@ export async function restoreFrom<K, V>(
   options: SourceRestoreOptions,
 ): Promise<Omit<RestoreReport, 'findings'>> {
   checkTarget(target, options);
-  const { store = {}, range = null, onLost, isDryRun = false } = options;
-  const lost: Buffer[] = [];
+  const { store = {}, range = null, onLost, beforeFinish, isDryRun = false } = options;
+  let hasLoss = false;
   const leaveOut = (key: Buffer): void => {
-    lost.push(Buffer.from(key));
+    hasLoss = true;
     onLost?.(key);
   };
-  let skipsRange = false;
   const sound =
     onLost &&
     withoutLostRanges(whole, (range) => {
-      skipsRange = true;
+      hasLoss = true;
       reportRange(onLost, range);
     });
   const readable = sound === undefined ? whole : withoutLost(sound, leaveOut);
-  const source = withOwnLoss(readable, () => skipsRange || lost.length > 0);
-  const beforeFinish: BeforeFinish = async (restored) => options.beforeFinish?.(restored, lost);
+  const source = withOwnLoss(readable, () => hasLoss);
   const ports = backupPorts();
   const { clock, timers } = ports;
   const beganMs = clock.monotonicMs();

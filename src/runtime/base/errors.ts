@@ -42,8 +42,9 @@ const registry = {
   LEVEL_LOCKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another process or handle has the folder, or a device, open.
   THEMIS_ABORTED: { retryable: false, status: 'CANCELLED' }, // The caller's AbortSignal fired before the work was done.
   THEMIS_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write that returns its version, or a watch that is `ordered` or goes through another process's store, spans several shards; use a sublevel whose name is in braces.
+  THEMIS_ARCHIVE_AMBIGUOUS: { retryable: false, status: 'FAILED_PRECONDITION' }, // Several stores have continued the archive's history; the message lists their branches.
   THEMIS_ARCHIVE_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // An object of the archive is missing, cut or altered; the message names it.
-  THEMIS_ARCHIVE_FENCED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The archive was restored into another store, or has the history of another copy of this one.
+  THEMIS_ARCHIVE_FENCED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another store or copy writes the archive in place of this one.
   THEMIS_ARCHIVE_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The location holds no archive, or that of another store.
   THEMIS_ARCHIVE_KEY: { retryable: false, status: 'FAILED_PRECONDITION' }, // The key file is missing, unreadable or not that of the archive.
   THEMIS_ARCHIVE_SPAN: { retryable: false, status: 'OUT_OF_RANGE' }, // The archive cannot restore that time; the message names those that it can.

@@ -17,14 +17,13 @@ export {
   restorePointAt,
 } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
+export { branchText, chooseBranch, hasData, readBranches } from './archive/branches.js';
 export { descriptorName } from './archive/descriptor-name.js';
 export { readsBlank } from './archive/histories.js';
 export { wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';
 export type { ReplayListener } from './archive/moment.js';
-export { releaseArchive } from './archive/ownership.js';
 export { rehearse } from './archive/rehearsal.js';
-export { restoreWriter } from './archive/segments.js';
 export { parseTime, readContents, timeText } from './archive/spans.js';
 export type { TimeSpan } from './archive/timeline.js';
 export {
@@ -37,7 +36,7 @@ export { refuseUrl } from './backup-folder.js';
 export type { BackupPorts } from './copy.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
-export { lossId } from './lineage.js';
+export { lossId, relationOf } from './lineage.js';
 export { lostRangeText } from './omissions.js';
 export { type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, type LostKeyRange, Pace } from './pace.js';

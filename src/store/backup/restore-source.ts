@@ -79,11 +79,8 @@ export type CopiedStore = Pick<
 > &
   Partial<Pick<PublicStore, 'status'>>;
 
-/**
- * Called with the restored store after the last write, before the restore is marked complete.
- * `lost` are the keys that were left out.
- */
-export type BeforeFinish = (store: DataStore, lost?: readonly Uint8Array[]) => Promise<void>;
+/** Called with the restored store after the last write, before the restore is marked complete. */
+export type BeforeFinish = (store: DataStore) => Promise<void>;
 
 /** Includes every key that `belongsToData`. */
 export const dataRange: KeyRange = { lt: transactionKeysStart };

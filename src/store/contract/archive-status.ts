@@ -8,7 +8,7 @@ export interface ArchiveStatus {
   readonly location: string;
   /**
    * `starting`: no base is complete yet. `standby`: another node ships. `failing`: the last attempt
-   * failed. `fenced`: the archive was restored into another store, or has another copy's history.
+   * failed. `fenced`: a container's successor, or a copy with the same writes, has the archive.
    */
   readonly state: 'starting' | 'shipping' | 'standby' | 'failing' | 'fenced';
   /** A restore may lack the writes of the last `lagMs` milliseconds. */

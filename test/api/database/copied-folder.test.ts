@@ -271,21 +271,4 @@ test('a scan whose reader stalls lets a command write, and loses no output', asy
   assert.ok(out === keys.map((key) => `${key}\t${value}\n`).join(''));
 });
 
-test('a restore without --copy leaves the archive to a store that writes to it', async () => {
-  const { root, data, copy } = newPaths();
-  const archive = `${root}/archive`;
-  await use(data, (db) => db.put('a', 'small'), { archive });
-  const rehearse = async (db: Themis) => {
-    const segments = () => filesIn(`${archive}/log`).length;
-    for (const before = segments(); segments() === before; ) await db.put('a', 'early');
-    let isOver = false;
-    const restoring = runCli(['restore', archive, '--dir', copy], { cwd: root }).finally(() => {
-      isOver = true;
-    });
-    while (!isOver) await db.put('a', 'late');
-    assert.match((await restoring).err, 'THEMIS_ARCHIVE_FENCED');
-  };
-  await use(data, rehearse, { archive });
-});
-
 test.run();

@@ -158,7 +158,7 @@ async function upgradeNodes(unpacked: Unpacked): Promise<void> {
 async function restoreArchive({ folder, paths }: Unpacked): Promise<string> {
   const copy = join(folder, 'from-archive');
   const key = paths.archiveKeyFile ? ['--archive-key-file', paths.archiveKeyFile] : [];
-  await command(current, 'restore', join(folder, 'archive'), ...key, '--dir', copy, '--copy');
+  await command(current, 'restore', join(folder, 'archive'), ...key, '--dir', copy);
   return copy;
 }
 

@@ -2,6 +2,7 @@
 import { isThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { pagesOf, userRange } from '../../../src/storage/state/index.js';
+import type { RestoreChoice } from '../../../src/store/backup/archive/archive-reader.js';
 import { type RestorePoint, restorePointAt } from '../../../src/store/backup/index.js';
 import type { SimLife } from '../nodes/sim-life.js';
 import type { SimBucket } from './sim-bucket.js';
@@ -31,7 +32,7 @@ export class ArchiveOracles {
   readonly #retentionMs: number;
   readonly #history: { readonly fromMs: number; readonly text: string }[] = [];
   /** Moments that were restored once, and whose time is right. */
-  readonly #witnesses: { readonly atMs: number; readonly text: string }[] = [];
+  readonly #witnesses: { atMs: number; text: string; branch: string }[] = [];
 
   constructor(bucket: SimBucket, operator: SimLife, retentionMs: number) {
     this.#bucket = bucket;
@@ -50,13 +51,18 @@ export class ArchiveOracles {
   }
 
   /** Null if the archive refuses that time. */
-  async pointAt(atMs: number | null, takesOver = false): Promise<RestorePoint | null> {
+  async pointAt(
+    atMs: number | null,
+    given: Partial<RestoreChoice> = {},
+  ): Promise<RestorePoint | null> {
     const archive = await this.#bucket.open(this.#operator);
-    const choice = { atMs, range: null, takesOver, readsOnce: true };
+    const choice = { atMs, range: null, readsOnce: true, ...given };
     try {
       return archive && (await restorePointAt(archive, choice, this.#operator.clock));
     } catch (error) {
       if (isThemisError(error, 'THEMIS_ARCHIVE_SPAN')) return null;
+      // After a wrong clock, two branches may have one time.
+      if (atMs !== null && isThemisError(error, 'THEMIS_ARCHIVE_AMBIGUOUS')) return null;
       throw error;
     }
   }
@@ -69,13 +75,14 @@ export class ArchiveOracles {
       throw new Error(`shipped: with a lag of ${lagMs} ms the archive has ${text}`);
     }
     const isRight = Math.abs(point.timeMs - this.nowMs) < 10 * limits.archiveIdleMsMax;
-    if (isRight) this.#witnesses.push({ atMs: point.timeMs, text });
+    const branch = /branches\/(\w+)$/.exec(point.source.location)?.[1] ?? 'main';
+    if (isRight) this.#witnesses.push({ atMs: point.timeMs, text, branch });
   }
 
   async checkRetention(): Promise<void> {
     const young = this.#witnesses.filter(({ atMs }) => this.nowMs - atMs < this.#retentionMs);
-    for (const { atMs, text } of young.slice(0, 2)) {
-      const point = await this.pointAt(atMs);
+    for (const { atMs, text, branch } of young.slice(0, 2)) {
+      const point = await this.pointAt(atMs, { branch });
       const found = point && textOf(await contentsOf(point));
       if (found === text) continue;
       throw new Error(

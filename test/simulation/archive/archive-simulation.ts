@@ -8,7 +8,13 @@ import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
 import { pause, type RandomStream } from '../../../src/runtime/io/index.js';
 import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
 import { floorAbove } from '../../../src/storage/state/index.js';
-import { type Archiver, rehearse, releaseArchive } from '../../../src/store/backup/index.js';
+import { appendSegment } from '../../../src/store/backup/archive/segments.js';
+import {
+  type Archiver,
+  chooseBranch,
+  readBranches,
+  rehearse,
+} from '../../../src/store/backup/index.js';
 import { writeVersionFloor } from '../../../src/store/contract/index.js';
 import { EngineDisk } from '../engine/engine-disk.js';
 import { EngineProcess } from '../engine/engine-process.js';
@@ -41,6 +47,11 @@ interface Writer {
   readonly archiver: Archiver;
   readonly events: string[];
   readonly sinceMs: number;
+}
+
+function codeIfFenced(error: unknown): string {
+  if (codeOf(error) !== 'THEMIS_ARCHIVE_FENCED') throw error;
+  return 'THEMIS_ARCHIVE_FENCED';
 }
 
 export class ArchiveSimulation {
@@ -122,7 +133,12 @@ export class ArchiveSimulation {
     await this.#write();
     while (this.#leader?.archiver.status().state !== 'shipping') await this.#pause(2_000);
     if (!(await this.#close())) throw new Error('shipped: close gave up on a working archive');
-    await rehearse(must(await this.#bucket.open(this.#operator), 'it exists'), () => undefined);
+    await rehearse(must(await this.#newestBranch(), 'it exists').archive, () => undefined);
+  }
+
+  async #newestBranch() {
+    const archive = await this.#bucket.open(this.#operator);
+    return archive && chooseBranch(await readBranches(archive), null);
   }
 
   get #leader(): Writer | undefined {
@@ -156,14 +172,18 @@ export class ArchiveSimulation {
     await this.#start(await this.#open(disk.crashed('killed', this.#draw)));
   }
 
-  /** The former store may have closed, and may still run. */
+  /** Before a container's restore, the former store may still run. Any other begins a branch. */
   async #restore(): Promise<void> {
     const [draw, oracles] = [this.#draw, this.#oracles];
-    const atMs = draw.chance(0.5) ? null : Math.floor(oracles.nowMs - draw.below(50_000));
+    const takesOver = draw.chance(0.5);
+    const atMs = takesOver ? null : Math.floor(oracles.nowMs - draw.below(50_000));
     if ((await oracles.pointAt(atMs)) === null) return;
-    if (draw.chance(0.5)) await this.#close();
+    if (this.#host !== null && draw.chance(0.5)) await this.#close();
+    if (!takesOver) this.#kill();
+    // The requests of a killed process still arrive.
+    if (!takesOver) await pause(this.#operator.timers, 4_000);
     const heir = await this.#open(new EngineDisk());
-    const point = (await oracles.pointAt(atMs, true)) ?? (await oracles.pointAt(null, true));
+    const point = (await oracles.pointAt(atMs, { takesOver })) ?? (await oracles.pointAt(null));
     const { source, beforeFinish } = must(point, 'an archive keeps its newest moment');
     const contents = await contentsOf(must(point, 'it was read'));
     const floor = floorAbove(
@@ -176,16 +196,23 @@ export class ArchiveSimulation {
       await heir.store.put(Buffer.from(key), Buffer.from(value));
     }
     this.#kill(draw.below(3_000));
-    await beforeFinish(heir.store);
+    if ((await beforeFinish(heir.store).catch(codeIfFenced)) !== undefined) {
+      heir.process.kill();
+      await pause(this.#operator.timers, 4_000);
+      while (this.#host === null) await this.#restore();
+      return;
+    }
     this.#run.note(
       `it is restored to ${atMs === null ? 'the newest moment' : oracles.nowMs - atMs}`,
     );
     oracles.changed(contents);
-    await oracles.checkNewest(0);
+    if (takesOver) await oracles.checkNewest(0);
     // The restored store takes a write before it has its archive.
     this.#host = heir;
     if (draw.chance(0.5)) await this.#write();
     await this.#start(heir);
+    while (!takesOver && this.#leader?.archiver.status().state !== 'shipping')
+      await this.#pause(2_000);
   }
 
   async #openEmptyDisk(): Promise<void> {
@@ -256,7 +283,10 @@ export class ArchiveSimulation {
     if (host === null) return;
     const life = new SimLife('writer', new SimClock(scheduler, 1, 0));
     const isNew = (await this.#oracles.pointAt(null)) === null;
-    const archiver = await this.#bucket.archiverFor(life, isNew ? retentionSeconds : undefined);
+    const archiver = await this.#bucket.archiverFor(life, {
+      restore: 'if-missing',
+      archiveRetentionSeconds: isNew ? retentionSeconds : undefined,
+    });
     if (host !== this.#host) return life.end();
     life.clock.stepWall(this.#wrongMs);
     const [former, term, events] = [this.#leader, this.#hasLeaders ? ++this.#term : 0, []];
@@ -264,8 +294,8 @@ export class ArchiveSimulation {
     const record = (_: unknown, event: string, message: string): void => {
       writer.events.push(event);
       note(`term ${term}: ${event}`);
-      if (event === 'archive fenced' && writer === this.#leader)
-        this.#run.fail(`fenced: ${message}`);
+      if (/^archive (fenced|branched)$/.test(event) && writer === this.#leader)
+        this.#run.fail(`${event}: ${message}`);
     };
     host.writers.push(writer);
     note(`term ${term} begins`);
@@ -273,12 +303,16 @@ export class ArchiveSimulation {
     scheduler.after(draw.below(10_000), () => former?.life.end());
   }
 
-  /** Two leaders then race to begin a chain. */
+  /** Ends the chain as `archive release` of 0.5.0 does. Two leaders then race to begin the next. */
   async #release(draw: RandomStream): Promise<void> {
-    const [host, archive] = [this.#host, await this.#bucket.open(this.#operator)];
-    if (!archive || (await this.#oracles.pointAt(null)) === null || !this.#leader) return;
+    const branch = await this.#newestBranch();
+    const head = branch?.contents.spans.length ? branch.contents.head : null;
+    if (!branch || !head || head.header.owner !== this.#host?.store.watches.storeId) return;
     this.#run.note('the archive is released');
-    await releaseArchive(archive, host?.store.watches.storeId ?? '');
+    const unset = { origin: undefined, span: undefined, gaps: undefined, unused: undefined };
+    const empty = { chainBytes: 0, moments: [], shards: [], check: null, dueMs: 0, term: 0 };
+    const next = { ...head.header, ...unset, ...empty, writer: 'release', chain: head.number + 1 };
+    await appendSegment(branch.archive, head, next, []);
     await Promise.all([this.#elect(draw), this.#elect(draw)]);
   }
 

@@ -2,6 +2,7 @@
 import type { ObjectStore, RandomStream } from '../../../src/runtime/io/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { ArchiveObjects, accessTo } from '../../../src/store/backup/archive/archive-objects.js';
+import type { ArchiveOptions } from '../../../src/store/backup/archive/archiver.js';
 import { Archiver } from '../../../src/store/backup/index.js';
 import type { SimLife } from '../nodes/sim-life.js';
 import type { Scheduler } from '../scheduler.js';
@@ -38,9 +39,9 @@ export class SimBucket {
     return this.requests.reduce((sum, { kind }) => sum + prices[kind], 0);
   }
 
-  async archiverFor(life: SimLife, archiveRetentionSeconds?: number): Promise<Archiver> {
+  async archiverFor(life: SimLife, given: ArchiveOptions = {}): Promise<Archiver> {
     const objects = this.#through((kind, effect) => this.#send(life, kind, effect));
-    const options = { archive: location, archiveRetentionSeconds };
+    const options = { archive: location, ...given };
     return (await Archiver.of('/store', options, depsOf(life, objects))) as Archiver;
   }
 

@@ -15,7 +15,7 @@ test('the commands of the manual are there', () => {
   const names = shown.map(({ path }) => path.join(' ')).sort();
   const verbs = {
     '': 'backup bench capacity config console delete demo doctor export get import node put',
-    archive: 'status verify release',
+    archive: 'status verify',
     cert: 'init issue revoke show',
     chaos: 'list run',
     cluster: 'events leave recover replicas status stay',

@@ -27,6 +27,7 @@ import { fingerprintOf, ObjectEnvelope } from './envelope.js';
 import type { ReusedBytes } from './reused-bytes.js';
 
 export const replacedText = 'another archive is in its place; restart the store to go on in that';
+export const mainBranch = 'main';
 const newestFormat = 2;
 const [secretBytesMin, secretBytesMax] = [32, 4_096];
 
@@ -125,7 +126,24 @@ function whileMounted({ location, objects }: ArchiveAccess, descriptor: Buffer):
   };
 }
 
+/** The objects in a folder of the archive. The descriptor and partial files stay at the top. */
+function inFolder(objects: ObjectStore, folder: string): ObjectStore {
+  const whole = (name: string): string => {
+    return name === descriptorName || name.startsWith(partialFolder) ? name : `${folder}/${name}`;
+  };
+  return {
+    get: (name) => objects.get(whole(name)),
+    has: (name) => objects.has(whole(name)),
+    list: (name) => objects.list(whole(name)),
+    create: (name, bytes) => objects.create(whole(name), bytes),
+    remove: (name) => objects.remove(whole(name)),
+  };
+}
+
+/** The objects of one branch: see branches.ts. */
 export class ArchiveObjects {
+  name = mainBranch;
+  main: ArchiveObjects = this;
   readonly location: string;
   readonly id: string;
   readonly isEncrypted: boolean;
@@ -133,6 +151,7 @@ export class ArchiveObjects {
   readonly isFolder: boolean;
   /** A view of this archive that reaches its objects through another store. */
   readonly through: (objects: ObjectStore) => ArchiveObjects;
+  readonly #access: ArchiveAccess;
   readonly #version: 1 | 2;
   readonly #envelope: ObjectEnvelope;
 
@@ -145,6 +164,7 @@ export class ArchiveObjects {
     this.store = objects;
     this.isFolder = access.isFolder === true;
     this.through = (other) => new ArchiveObjects({ ...access, objects: other }, id, version);
+    this.#access = access;
     this.#version = version;
     this.#envelope = new ObjectEnvelope(id, secret === null ? null : derived(secret, id, 'key'));
   }
@@ -188,6 +208,21 @@ export class ArchiveObjects {
     const created = await ArchiveObjects.find(access);
     if (created === null) throw archiveAway(access.location, 'it has lost an object');
     return created;
+  }
+
+  branch(name: string): ArchiveObjects {
+    const { main } = this;
+    if (name === mainBranch) return main;
+    const folder = `branches/${name}`;
+    const own = { location: `${main.location}/${folder}`, objects: inFolder(main.store, folder) };
+    const branch = new ArchiveObjects({ ...main.#access, ...own }, `${main.id}-${name}`);
+    return Object.assign(branch, { name, main });
+  }
+
+  /** All branches but `main`. */
+  async laterBranches(): Promise<ArchiveObjects[]> {
+    const names = await this.main.store.list('branches');
+    return names.filter((name) => /^[0-9a-f]{12}$/.test(name)).map((name) => this.branch(name));
   }
 
   /** Fencing rests on conditional writes, which some servers ignore. */
@@ -268,13 +303,9 @@ export function archiveCorrupt(location: string, what: string): ThemisError {
 }
 
 /** The remedy for a damaged base or log. */
-export function newBaseAdvice(location: string): string {
-  return (
-    'If its store still exists, run it with this archive: it writes a new base by itself when an ' +
-    `object is missing, and after "themis archive release ${location}" when one is altered. ` +
-    'If the newest segment is altered, give the store a new archive, and restore with --copy and --at.'
-  );
-}
+export const newBaseAdvice =
+  'If its store still exists, delete an altered object and run the store with this archive: it ' +
+  'writes a new base when an object is missing. Otherwise restore an earlier time with --at.';
 
 export function nullIfCorrupt(error: unknown): null {
   if (isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return null;

@@ -2,10 +2,10 @@
  * The states of a process with an archive. In each of them:
  *
  * 1. Whatever was shipped can be restored: a segment counts only while a base leads to it, an empty
- *    store writes its base as it opens, and a restore hands its own base to the restored store.
- *    Only a person may choose to skip shipped writes (ownership.ts).
- * 2. Only another store or copy fences a store (histories.ts), and an empty store opens only once
- *    it has seen its own base in the archive.
+ *    store writes its base as it opens, and a store that lacks shipped writes begins a branch.
+ *    Only a person may choose between two continuations of one history (branches.ts).
+ * 2. Only a container's successor fences a store that has unshipped writes (ownership.ts). An empty
+ *    store opens only once it has seen its own base in the archive.
  * 3. History is deleted only after the archive's own retention, by its own age (timeline.ts).
  * 4. A time is restored as it was, or lies in a gap and is refused (timeline.ts). The writer
  *    that leaves or finds a gap counts it, and records an event.

@@ -5,19 +5,21 @@ import { harmless, isThemisError, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
-import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
+import { type ArchiveObjects, archiveAway, archiveCorrupt, mainBranch } from './archive-objects.js';
 import { BaseKeeper } from './base-keeper.js';
 import { listBases } from './bases.js';
+import { type BranchRecord, childName, readBranchRecord, recordBranch } from './branches.js';
 import { CutQueue } from './cut-queue.js';
 import { isBlank, type Standing, StoreHistories } from './histories.js';
 import { type ChainBreak, ChainWatch } from './holes.js';
 import type { JobDeps } from './lacking-values.js';
-import { fencedByCopy, isAbandoned, requireOwner, sharedWithCopy } from './ownership.js';
+import { fenced, isAbandoned, requireOwner } from './ownership.js';
 import { RunningCuts } from './running-cuts.js';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
   type BaseName,
+  floorIn,
   readHead,
   segmentName,
 } from './segments.js';
@@ -35,6 +37,8 @@ export interface ArchiveWriterDeps extends JobDeps {
   readonly leads: () => boolean;
   /** Null leaves the archive's retention as it is. */
   readonly retentionMs: number | null;
+  /** With `restore: 'if-missing'`: a store that a restore has replaced begins no branch. */
+  readonly isReplaceable: boolean;
   readonly open: () => Promise<ArchiveObjects>;
   /** Called once the archive has proved to be this store's, before the writer adds to it. */
   readonly attached: () => Promise<void>;
@@ -81,14 +85,15 @@ const endIsLost = 'the newest segments of its log are missing';
  * - Any failure drops `#link`, so the next round starts from the archive's real head.
  */
 export class ArchiveWriter {
-  readonly keeper: BaseKeeper;
+  keeper: BaseKeeper;
   readonly cuts: RunningCuts;
   readonly progress: OwnProgress;
   readonly term: number;
   /** The check for missing objects, which runs concurrently with the rounds. */
   looking: Promise<void> | null = null;
   histories: StoreHistories | null = null;
-  readonly #watch: ChainWatch;
+  #branch = mainBranch;
+  #watch: ChainWatch;
   readonly #deps: ArchiveWriterDeps;
   readonly #id = randomUUID();
   /** Of idle cuts only the last stays. */
@@ -282,8 +287,11 @@ export class ArchiveWriter {
     const { store, kernel, term, open, clock, shipped } = this.#deps;
     const logs = logsOf(store);
     const owner = must(logs.storeId, 'a store in this process has an id');
+    const main = await open();
+    const record = await readBranchRecord(logs, main);
+    const archive = main.branch(record?.branch ?? mainBranch);
+    if (archive.name !== this.#branch) await this.#enter(archive.name);
     const job = this.keeper.running;
-    const archive = await open();
     const bases = await listBases(archive);
     this.histories ??= new StoreHistories(logs, kernel, archive.id, term);
     const { histories } = this;
@@ -294,8 +302,12 @@ export class ArchiveWriter {
     const mayTake = !this.#hasWritten && !isEndLost;
     const owned =
       head !== null && mayTake && isAbandoned(head, owner, clock.wallMs()) ? null : head;
-    requireOwner(archive.location, owned, owner);
+    if (record === null && !histories.hadBase) await requireOwner(archive, owned, owner);
     const standing = owned === null ? 'lacks' : await this.#standing(archive, owned, histories);
+    if (standing === 'diverges') {
+      await this.#branchOff(archive, must(owned, 'it was compared'), histories, record);
+      return this.#attach();
+    }
     await this.#deps.attached();
     const author = { owner, writer: this.#id, term };
     // A job that was running may have ended with a base that the list lacks.
@@ -310,14 +322,14 @@ export class ArchiveWriter {
     const sharesWrites = standing !== 'lacks';
     this.#queue.keep(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
     const { lacking } = this.keeper;
-    const retentionMs = this.#deps.retentionMs ?? retentionIn(last, bases);
+    const retentionMs = this.#deps.retentionMs ?? retentionIn(last ?? record, bases);
     const deps = { archive, logs, lacking, histories, sharesWrites, author, retentionMs, shipped };
     const advanced = (cut: CutVersions): void => {
       this.#dequeueUpTo(cut, true);
       this.#deps.advanced(cut.takenMs);
     };
     const shipper = new Shipper(
-      { ...deps, advanced, hasBase: () => this.hasBase },
+      { ...deps, record, advanced, hasBase: () => this.hasBase },
       head,
       continues,
     );
@@ -349,30 +361,34 @@ export class ArchiveWriter {
   }
 
   /**
-   * Compares the store with the archive's head. Throws THEMIS_ARCHIVE_FENCED if the archive holds
-   * the history of another copy of the store, which must not be replaced.
+   * Compares the store with the head of its branch. `diverges`: the branch has the history of
+   * another store or copy, which must not be replaced. Throws THEMIS_ARCHIVE_FENCED.
    */
   async #standing(
-    { location }: ArchiveObjects,
+    archive: ArchiveObjects,
     head: ArchiveSegment,
     histories: StoreHistories,
-  ): Promise<Standing> {
-    const { store, term, leads, gap } = this.#deps;
+  ): Promise<Standing | 'diverges'> {
+    const { store, term, leads, gap, isReplaceable } = this.#deps;
     const last = head.header;
+    if (last.fenced.includes(logsOf(store).storeId ?? '')) {
+      if (!isReplaceable) return 'diverges';
+      const advice = 'Stop this store, or start it without restore to archive it in a branch';
+      throw fenced(archive, `was restored into the store ${last.owner}. ${advice}`);
+    }
     if (last.shards.length === 0) return 'lacks';
     const isOwn = last.writer === this.#id;
     if (isOwn && last.chain === this.#brokenChain) return 'lacks';
-    // A recovery with data loss raises the version floor. The history with the higher floor wins.
-    const floor = floorOf(await store.get(versionFloorKey));
-    const archived = floorOf(last.floor === null ? undefined : Buffer.from(last.floor, 'base64'));
-    if (floor < archived) throw fencedByCopy(location, 'belongs to a recovered copy of this store');
     const standing = await histories.standingAt(head);
     // A higher term alone proves nothing: a copy counts its own elections.
-    if (last.term > term && !leads()) throw archiveAway(location, 'the next leader writes to it');
+    if (last.term > term && !leads()) {
+      throw archiveAway(archive.location, 'the next leader writes to it');
+    }
     if (standing === 'continues') return standing;
-    if (floor === archived && !isOwn) {
-      if (standing === 'lacks') throw fencedByCopy(location, 'has writes that this store lacks');
-      if (standing === 'equal' && this.#yieldsTo(head)) throw sharedWithCopy(location);
+    if (standing === 'lacks' && !isOwn) return 'diverges';
+    if (standing === 'equal' && !isOwn && this.#yieldsTo(head)) {
+      const advice = 'Stop one of the two. This store archives again from its next write on';
+      throw fenced(archive, `is written by a running copy with the same writes. ${advice}`);
     }
     if (last.chain !== this.#brokenChain) {
       const lost = 'the store has lost writes that the archive has';
@@ -380,6 +396,39 @@ export class ArchiveWriter {
     }
     this.#brokenChain = last.chain;
     return standing;
+  }
+
+  /** Records a new branch in the store. */
+  async #branchOff(
+    parent: ArchiveObjects,
+    head: ArchiveSegment,
+    histories: StoreHistories,
+    record: BranchRecord | null,
+  ): Promise<void> {
+    const { store, events } = this.#deps;
+    const logs = logsOf(store);
+    if (await isBlank(store)) throw fenced(parent, 'has writes that this empty store lacks');
+    // Only a recovery that accepts a loss raises the version floor of a store.
+    const isRecovered = floorOf(await store.get(versionFloorKey)) > floorIn(head.header);
+    const replaces = isRecovered ? { [parent.name]: head.fingerprint } : undefined;
+    const points = (await histories.shippedPoints(parent)) ?? record?.points;
+    const { timeMs, retentionMs } = head.header;
+    const branch = childName(parent, logs);
+    await recordBranch(logs, parent, { branch, replaces, points, timeMs, retentionMs });
+    const message =
+      `The archive ${parent.location} has a history that this store does not continue, as after ` +
+      `a copy or a rollback. The store archives in the new branch ${branch}.`;
+    events.record('warn', 'archive branched', message, { branch });
+  }
+
+  /** Drops all state of the former branch. */
+  async #enter(branch: string): Promise<void> {
+    await Promise.all([this.keeper.running, this.looking]);
+    this.#branch = branch;
+    this.keeper = new BaseKeeper(this.#deps);
+    this.#watch = new ChainWatch(this.#deps.clock);
+    this.histories = this.#brokenChain = null;
+    this.#reported = this.#overdueJob = undefined;
   }
 
   /**
@@ -496,7 +545,7 @@ function isRoutine(kind: RoundKind): boolean {
 }
 
 /** Without a recorded retention: the writer removes the first base once the second is past it. */
-function retentionIn(last: ArchiveHeader | undefined, bases: readonly BaseName[]): number {
+function retentionIn(last: Partial<ArchiveHeader> | null, bases: readonly BaseName[]): number {
   const keptMs = (last?.timeMs ?? 0) - (bases[1]?.timeMs ?? Infinity);
   return last?.retentionMs ?? Math.max(limits.archiveRetentionSeconds * 1_000, keptMs);
 }

@@ -184,7 +184,7 @@ export class Archiver implements RunningArchive {
     const own = await this.#open();
     // A folder is read without its thread, whose copies take memory that small containers lack.
     const archive = own.isFolder ? await openArchive(own.location, reading) : own;
-    const point = await restorePointAt(archive, { ...choice, isUnattended: true });
+    const point = await restorePointAt(archive, choice);
     try {
       await point.source.requireWhole?.({});
       await fill(point, pace);
@@ -524,6 +524,7 @@ export class Archiver implements RunningArchive {
       leads: () => subject.term() === term,
       signal: this.#stop.signal,
       retentionMs: seconds === undefined ? null : seconds * 1_000,
+      isReplaceable: this.#options.restore === 'if-missing',
       attached: () => this.#remember(),
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),
       advanced: (cutMs) => this.#advanced(cutMs),
@@ -585,7 +586,9 @@ export class Archiver implements RunningArchive {
     while (this.#running !== null && this.#writer !== null) await this.#running;
     const [subject, writer] = [this.#subject, this.#writer];
     if (subject === null || writer === null) return;
-    if (!ruleIn(this.#state).ships || this.#stop.signal.aborted) return;
+    // A store that has yielded to an idle copy may have been written to since.
+    const ships = ruleIn(this.#state).ships || (kind === 'close' && this.#state.name === 'fenced');
+    if (!ships || this.#stop.signal.aborted) return;
     if (kind === 'close' && writer.isJobOverdue) await this.#shipLast('flush').then(() => this.job);
     // Another flush may have begun meanwhile.
     while (this.#running !== null) await this.#running;

@@ -11,6 +11,7 @@ import {
   renewBase,
   writeBase,
 } from './bases.js';
+import { expireBranches } from './branches.js';
 import { type JobDeps, LackingValues } from './lacking-values.js';
 import type {
   ArchiveHeader,
@@ -180,7 +181,7 @@ export class BaseKeeper {
       }
       await expireBefore(archive, oldest);
       this.bases = this.bases.filter(({ segment }) => segment >= oldest.segment);
-      return;
+      return expireBranches(archive, retentionMs, this.#deps.clock.wallMs());
     }
   }
 

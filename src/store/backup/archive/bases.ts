@@ -20,6 +20,7 @@ import {
   listValueParts,
   manifestIn,
   noteNameOf,
+  readValue,
   referenceOf,
   valueNameOf,
 } from './large-values.js';
@@ -117,15 +118,21 @@ export async function writeBase(
 ): Promise<WrittenBase> {
   const { number, header } = last;
   const { timeMs, chain } = header;
-  const parts = await listValueParts(archive);
-  const whole = parts.filter(({ index }) => index === 0);
-  const segmentsOf = (values: readonly { identity: string; segment: number }[]) => {
-    return new Map(values.map(({ identity, segment }) => [identity, segment]));
-  };
+  const copies = new Map<string, { readonly from: ArchiveObjects; readonly segment: number }>();
+  // The branch that a recovered store has left may have a value that the store has lost.
+  const others = archive === archive.main ? [] : [archive.main, ...(await archive.laterBranches())];
+  for (const from of [...others.filter(({ name }) => name !== archive.name), archive]) {
+    for (const { identity, segment, index } of await listValueParts(from)) {
+      if (index === 0) copies.set(identity, { from, segment });
+    }
+  }
+  const whole = [...copies].flatMap(([identity, { from, segment }]) => {
+    return from === archive ? [{ identity, segment }] : [];
+  });
   // A lacking value keeps its name, so that one later copy repairs every moment that refers to it.
   const named = [...(await listNotes(archive)), ...whole];
-  const known = segmentsOf(named.filter(({ segment }) => segment >= chain));
-  const copies = segmentsOf(whole);
+  const inChain = named.filter(({ segment }) => segment >= chain);
+  const known = new Map(inChain.map(({ identity, segment }) => [identity, segment]));
   const hash = new MomentHash(timeMs);
   const reused: ReusedValue[] = [];
   const archived = async (operation: CommandOperation): Promise<CommandOperation> => {
@@ -135,7 +142,9 @@ export async function writeBase(
     const value = referenceOf(segment ?? number, operation.value);
     if (segment === undefined) {
       const copy = copies.get(identity);
-      const earlier = copy === undefined ? copy : valueNameOf(referenceOf(copy, operation.value));
+      const earlier =
+        copy &&
+        (() => readValue(copy.from, valueNameOf(referenceOf(copy.segment, operation.value))));
       await lacking.copy(archive, held, { key: operation.key, value }, earlier);
     } else reused.push({ key: nameOf(operation.key), name: valueNameOf(value) });
     return { ...operation, value };
@@ -210,9 +219,7 @@ export async function hashState(
  */
 export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): Promise<void> {
   const { store } = archive;
-  const remove = (names: readonly string[]): Promise<void> => {
-    return inParallel(names.length, removalsAtOnce, (at) => store.remove(names[at] as string));
-  };
+  const remove = (names: readonly string[]) => removeEach(archive, names);
   const isOld = (segment: number): boolean => segment < oldest.segment;
   const bases = await listBases(archive);
   const runs: (string | undefined)[] = [];
@@ -245,4 +252,23 @@ export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): P
   await remove(unnamed.filter(({ index }) => index === 0).map(({ objectName }) => objectName));
   await remove(unnamed.filter(({ index }) => index > 0).map(({ objectName }) => objectName));
   await remove((await store.list(partialFolder)).map((name) => `${partialFolder}/${name}`));
+}
+
+/** Removes a branch. Its newest segment goes last, so an interruption leaves the branch retired. */
+export async function removeAll(archive: ArchiveObjects): Promise<void> {
+  const { store } = archive;
+  for (const base of await listBases(archive)) await store.remove(baseObjectName(base));
+  for (const folder of ['parts', 'values', 'lacking']) {
+    const names = (await store.list(folder)).map((name) => `${folder}/${name}`);
+    await removeEach(archive, names);
+  }
+  for await (const numbers of segmentNumbers(archive, 'oldest first')) {
+    const names = numbers.map(segmentName);
+    await removeEach(archive, names.slice(0, -1));
+    await removeEach(archive, names.slice(-1));
+  }
+}
+
+function removeEach({ store }: ArchiveObjects, names: readonly string[]): Promise<void> {
+  return inParallel(names.length, removalsAtOnce, (at) => store.remove(names[at] as string));
 }

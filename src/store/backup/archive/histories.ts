@@ -3,7 +3,7 @@
  * writer records in the shards the points that the segment names, so a store can prove its history
  * after its log is truncated. A copy without that record replays its log from an earlier point.
  *
- *   key    `historyKeysStart`, the archive's id, "/", the group
+ *   key    `historyKeysStart`, the branch's id, "/", the group
  *   value  JSON: HistoryRecord
  *
  * No log leads to the first point of a chain, and of two leaders that both begin one, either may
@@ -25,6 +25,7 @@ import {
   userRange,
 } from '../../../storage/state/index.js';
 import type { WatchedLogs } from '../../watch/index.js';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
 import {
   type HistoryPoint,
   haveSameCommands,
@@ -33,7 +34,12 @@ import {
   originPoint,
   randomPoint,
 } from './history.js';
-import type { ArchiveSegment, ShardProgress } from './segments.js';
+import {
+  type ArchiveHeader,
+  type ArchiveSegment,
+  readSegment,
+  type ShardProgress,
+} from './segments.js';
 import { type ArchivedStore, ShardLogReader } from './store-cuts.js';
 
 /**
@@ -44,6 +50,8 @@ import { type ArchivedStore, ShardLogReader } from './store-cuts.js';
  * - `lacks`: they miss archived writes, or cannot prove otherwise.
  */
 export type Standing = 'continues' | 'equal' | 'newer' | 'lacks';
+
+export type GroupPoint = Pick<ShardProgress, 'group' | 'history'>;
 
 interface HistoryRecord {
   /** The archive's newest segment when the record was written. */
@@ -77,10 +85,17 @@ function keyOf(archiveId: string, group: number, slot?: number): Uint8Array {
   return Buffer.concat([historyKeysStart, Buffer.from(name)]);
 }
 
-/** Begins the histories of a restored store at its newest versions. `segment` is the head. */
-export function beginHistories(logs: WatchedLogs, archiveId: string, segment: number) {
-  const begun = logs.shardsOf({}).map(async (shard): Promise<ShardProgress> => {
-    const [group, history] = [groupOf(shard), randomPoint(await logs.newestOf(shard))];
+/** New points at the newest versions of a restored store. */
+export function newestPoints(logs: WatchedLogs): Promise<GroupPoint[]> {
+  const read = logs.shardsOf({}).map(async (shard) => {
+    return { group: groupOf(shard), history: randomPoint(await logs.newestOf(shard)) };
+  });
+  return Promise.all(read);
+}
+
+/** Begins the histories of a restored store in a branch whose head is `segment`. */
+export async function beginHistories(logs: WatchedLogs, archiveId: string, segment: number) {
+  const begun = (await newestPoints(logs)).map(async ({ group, history }) => {
     const record: HistoryRecord = { segment, points: [history], hadBase: true };
     await logs.writeRecord(group, keyOf(archiveId, group), Buffer.from(JSON.stringify(record)));
     return { group, marked: history.upTo, history };
@@ -160,12 +175,35 @@ export class StoreHistories {
     return [...this.#shards.values()].some(({ recorded }) => recorded !== null);
   }
 
+  get hadBase(): boolean {
+    return [...this.#shards.values()].some(({ hadBase }) => hadBase);
+  }
+
   /** Whether the store has written segments after this one. */
   isPast(segment: number): boolean {
     return this.#segment > segment;
   }
 
   async standingAt({ number, header }: ArchiveSegment): Promise<Standing> {
+    const found = await this.#pointsAt(header);
+    // A store that is past the head has written segments that the archive has lost since.
+    if (found === null) return this.isPast(number) ? 'newer' : 'lacks';
+    if (found.every(({ continues }) => continues)) return 'continues';
+    return (await this.hasWritesAfter(found)) ? 'newer' : 'equal';
+  }
+
+  /** The points up to which the branch has the store's writes, if one of its segments proves it. */
+  async shippedPoints(archive: ArchiveObjects): Promise<GroupPoint[] | undefined> {
+    for (const number of [this.#segment + 1, this.#segment]) {
+      const segment = await readSegment(archive, number).catch(nullIfCorrupt);
+      const found = segment && (await this.#pointsAt(segment.header));
+      if (found?.length) return found.map(({ group, history }) => ({ group, history }));
+    }
+    return undefined;
+  }
+
+  /** For each shard, its own point with the writes of a segment. Null if a shard has none. */
+  async #pointsAt(header: ArchiveHeader) {
     // If the slot map has missed a split, these calls update it and fail.
     const asked = this.#logs.shardsOf({}).map(async (shard) => {
       return [groupOf(shard), await this.#logs.newestOf(shard)] as const;
@@ -181,14 +219,11 @@ export class StoreHistories {
       this.#of(group).shared = continues ? history : own;
       found.push({ group, history: own, continues });
     });
-    // A store that is past the head has written segments that the archive has lost since.
-    if (found.length < header.shards.length) return this.isPast(number) ? 'newer' : 'lacks';
-    if (found.every(({ continues }) => continues)) return 'continues';
-    return (await this.hasWritesAfter(found)) ? 'newer' : 'equal';
+    return found.length < header.shards.length ? null : found;
   }
 
   /** Whether a log has a write after its point, or no longer reaches back to that. */
-  async hasWritesAfter(points: readonly Pick<ShardProgress, 'group' | 'history'>[]) {
+  async hasWritesAfter(points: readonly GroupPoint[]) {
     for (const { group, history } of points) {
       const end = await this.#replayed(group, history, await this.#logs.newestOf(group));
       if (end?.written !== history.written) return true;

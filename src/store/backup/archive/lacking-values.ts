@@ -30,7 +30,6 @@ import {
   listNotes,
   manifestIn,
   noteNameOf,
-  readValue,
   valueNameOf,
   writeValue,
 } from './large-values.js';
@@ -84,22 +83,20 @@ export class LackingValues {
   }
 
   /**
-   * Copies a value, or writes a note if it is unreadable. `earlier` is its name in an older chain.
+   * Copies a value, or writes a note if it is unreadable. `earlier` reads an older copy.
    */
   async copy(
     archive: ArchiveObjects,
     held: HeldCut,
     { key, value }: ArchivedBlob,
-    earlier?: string,
+    earlier?: () => AsyncIterable<Buffer>,
   ): Promise<void> {
     const { clock, events } = this.#deps;
     if (await this.#copied(archive, value, held.readLarge(manifestIn(value)))) return;
     // Throws if the snapshot has expired: the value may then have been collected, not lost.
     await held.entry(key);
-    if (earlier !== undefined) {
-      const chunks = readValue(archive, earlier);
-      if (await this.#copied(archive, value, chunks, 'THEMIS_ARCHIVE_CORRUPT')) return;
-    }
+    if (earlier && (await this.#copied(archive, value, earlier(), 'THEMIS_ARCHIVE_CORRUPT')))
+      return;
     const name = valueNameOf(value);
     await archive.write(noteNameOf(name), [commandOf([{ type: 'blob', key, value }])]);
     this.#keys.set(name, nameOf(key));

@@ -89,7 +89,7 @@ export class ArchiveMoment {
    */
   static async read(archive: ArchiveObjects, choice: MomentChoice): Promise<ArchiveMoment> {
     const base = await readBase(archive, choice.route.base).catch(async (error: unknown) => {
-      throw advised(archive, await causeOfFailure(archive, choice.route.base, error));
+      throw advised(await causeOfFailure(archive, choice.route.base, error));
     });
     const log = new SortedLog(choice.range, choice.sortBytes ?? limits.archiveSortBytes);
     const moment = new ArchiveMoment(archive, base, log);
@@ -101,7 +101,7 @@ export class ArchiveMoment {
       const error = await causeOfFailure(archive, base, failure);
       if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
       const message = `${error.message} The log is whole up to ${timeText(moment.timeMs)}.`;
-      throw advised(archive, new ThemisError(error.code, `${message} Give that time to --at.`));
+      throw advised(new ThemisError(error.code, `${message} Give that time to --at.`));
     }
   }
 
@@ -142,7 +142,7 @@ export class ArchiveMoment {
       yield* read;
     } catch (failure) {
       const error = await causeOfFailure(this.#archive, this.base, failure);
-      throw key === undefined ? advised(this.#archive, error) : namingKey(error, key);
+      throw key === undefined ? advised(error) : namingKey(error, key);
     }
   }
 
@@ -224,9 +224,9 @@ export class ArchiveMoment {
   }
 }
 
-function advised({ location }: ArchiveObjects, error: unknown): unknown {
+function advised(error: unknown): unknown {
   if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return error;
-  return new ThemisError(error.code, `${error.message} ${newBaseAdvice(location)}`);
+  return new ThemisError(error.code, `${error.message} ${newBaseAdvice}`);
 }
 
 function cursorOver(read: (range: KeyRange) => Run, range: KeyRange): StoreCursor {

@@ -13,17 +13,27 @@
  * A *chain* is a run of segments without lost changes between them. In an archive of format 1, a
  * segment may lack all optional fields but `restored`.
  */
+import { floorOf } from '../../../storage/state/index.js';
 import type { ObjectWrite } from './archive-objects.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
 import type { HistoryPoint } from './history.js';
 import type { Timeline } from './timeline.js';
 
+/** How a branch relates to those before it. */
+export interface Fork {
+  /** By branch, the fingerprint of its newest segment when the store was restored or recovered. */
+  readonly replaces: Readonly<Record<string, string>>;
+  /** Whether another branch has all writes of the store. */
+  readonly isUntouched: boolean;
+}
+
 export interface ArchiveHeader extends Timeline {
-  /** The id of the store that may write the next segment. `fenced` lists former owners. */
+  readonly fork?: Fork | undefined;
+  /** The id of the store. `fenced` lists the stores that restores have replaced in this branch. */
   readonly owner: string;
   readonly fenced: readonly string[];
   /**
-   * The last restore that took over the archive: the restored time, and the segment that it wrote.
+   * The last restore that took over the branch: the restored time, and the segment that it wrote.
    * `loss` is that of the restored store (lineage.ts), if it was recorded.
    */
   readonly restored?:
@@ -43,7 +53,7 @@ export interface ArchiveHeader extends Timeline {
   readonly dueMs?: number | undefined;
   /** The restorable points in time, ascending. `end` is an offset into the segment's commands. */
   readonly moments: readonly { readonly timeMs: number; readonly end: number }[];
-  /** Empty in a segment that releases the archive, or, in format 1, hands it over. */
+  /** Empty in a segment that ends a chain without a moment. Only earlier releases write one. */
   readonly shards: readonly ShardProgress[];
   /** Bytes of commands in the chain, this segment's included. */
   readonly chainBytes: number;
@@ -91,8 +101,9 @@ export interface ArchiveSegment {
 
 export type WholeSegment = ArchiveSegment & { readonly commands: Buffer };
 
-/** The writer's name in the segment with which a restore takes the archive over. */
-export const restoreWriter = 'restore';
+export function floorIn({ floor }: ArchiveHeader): number {
+  return floorOf(floor === null ? undefined : Buffer.from(floor, 'base64'));
+}
 
 /** The segments after the base, up to `last`. */
 export function segmentsOn({ base, skips }: ReplayRoute, last: number): number[] {

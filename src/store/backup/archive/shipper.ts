@@ -19,6 +19,7 @@ import {
 import { limits } from '../../../runtime/config/index.js';
 import { putsLarge, type WatchedLogs } from '../../watch/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
+import type { BranchRecord } from './branches.js';
 import type { StoreHistories } from './histories.js';
 import { changesData, type HistoryPoint, originPoint } from './history.js';
 import type { LackingValues } from './lacking-values.js';
@@ -46,6 +47,8 @@ export interface ShipperDeps {
   readonly hasBase: () => boolean;
   readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
   readonly retentionMs: number;
+  /** Null if the store has never left the branch `main`. */
+  readonly record: BranchRecord | null;
   /** Called for each object that is durable. */
   readonly shipped: (bytes: number) => void;
   /** Called when a full segment has made the moment of this cut durable, during `add`. */
@@ -81,6 +84,7 @@ export class Shipper {
   #marked: CutVersions | null = null;
   #floor: string | null;
   #unused: ArchiveHeader['unused'];
+  #fork: ArchiveHeader['fork'];
   readonly #commands = new ReusedBytes();
   readonly #sealed = new ReusedBytes();
   #moments: { timeMs: number; end: number }[] = [];
@@ -93,9 +97,12 @@ export class Shipper {
     this.chain = continued?.chain ?? (head?.number ?? 0) + 1;
     this.origin = continued?.origin;
     const { span, gaps } = continued ?? {};
-    this.line = head && { timeMs: head.header.timeMs, ageMs: head.header.ageMs, span, gaps };
+    // A new branch continues the times of its parent, so that a step of the clock shows.
+    const timeMs = (head?.header ?? deps.record)?.timeMs;
+    this.line = timeMs === undefined ? null : { timeMs, ageMs: head?.header.ageMs, span, gaps };
     this.check = continued?.check ?? null;
     this.#unused = continued?.unused;
+    this.#fork = head?.header.fork;
     this.#floor = head?.header.floor ?? null;
     for (const { group, marked, history } of continued?.shards ?? []) {
       if (marked !== null) this.#addShard(group, marked, history).marked = marked;
@@ -112,7 +119,12 @@ export class Shipper {
 
   /** The first moment of a new chain. It has no commands: only a base gives its state. */
   async begin(cut: CutVersions, isUnused: boolean): Promise<void> {
-    const { histories, sharesWrites } = this.#deps;
+    const { histories, sharesWrites, record } = this.#deps;
+    if (record !== null) {
+      const { replaces = {}, points } = record;
+      const isUntouched = points !== undefined && !(await histories.hasWritesAfter(points));
+      this.#fork = { replaces: this.#fork?.replaces ?? replaces, isUntouched };
+    }
     if (isUnused) this.#unused = 'opening';
     const starts = Array.from(cut.versions, async ([group, version]) => {
       return [group, await histories.startAt(group, version, sharesWrites)] as const;
@@ -167,6 +179,7 @@ export class Shipper {
     const header = {
       ...author,
       ...must(this.line, 'a chain begins with a moment'),
+      fork: this.#fork,
       fenced: head?.header.fenced ?? [],
       chain,
       origin,
@@ -233,6 +246,7 @@ export class Shipper {
       return reader.history.point.written > (marked ?? -1);
     };
     const hasWrites = later.length > 0 || shards.some(isWritten);
+    if (hasWrites) this.#fork &&= { ...this.#fork, isUntouched: false };
     const stallMs = hasWrites && !isFirst ? stallStartMs(line, cut) : null;
     if (stallMs === null) this.#addMoment(line, { timeMs, elapsedMs, hasWrites });
     else {

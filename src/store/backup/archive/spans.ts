@@ -138,7 +138,7 @@ export function spanAt(
   const none = 'no complete base, so nothing can be restored; a new store needs an empty archive';
   const has = `It has ${texts.join(', ') || none}.`;
   if (damage !== null)
-    throw new ThemisError(damage.code, `${damage.message} ${has} ${newBaseAdvice(location)}`);
+    throw new ThemisError(damage.code, `${damage.message} ${has} ${newBaseAdvice}`);
   const wanted = atMs === null ? 'a moment' : timeText(atMs);
   const advice =
     spans.length === 0

@@ -19,7 +19,7 @@ export type StoreCondition = 'missing' | 'unfinished' | 'empty' | 'used';
  *   none         the location is empty, or the archive has no segment
  *   unused       another store began it, shipped no write, and never opened or has stopped
  *   own          this store writes it
- *   ahead        it has writes of another copy of this store, or of a store restored from it
+ *   ahead        it has writes of another copy of this empty store
  *   foreign      it belongs to another store
  *   unreachable  it does not answer, or cannot be read
  */
@@ -58,12 +58,16 @@ export function findingOf(cause: unknown): ArchiveFinding {
 }
 
 /** Only reads. A copy that is ahead shows later, when the writer compares the histories. */
-export async function inspectArchive(access: ArchiveAccess, id: string, nowMs: number) {
+export async function inspectArchive(
+  access: ArchiveAccess,
+  id: string,
+  nowMs: number,
+): Promise<ArchiveCondition> {
   const archive = await ArchiveObjects.find(access);
-  const { head = null, damage = null } = archive === null ? {} : await readContents(archive);
+  if (archive === null) return 'none';
+  const { head, damage } = await readContents(archive);
   if (head === null && damage !== null) throw damage;
-  if (head === null) return 'none' as const;
-  if (damage === null && isAbandoned(head, id, nowMs)) return 'unused' as const;
-  requireOwner(access.location, head, id);
-  return 'own' as const;
+  const isUnused = head !== null && damage === null && isAbandoned(head, id, nowMs);
+  await requireOwner(archive, isUnused ? null : head, id);
+  return head === null ? 'none' : isUnused ? 'unused' : 'own';
 }

@@ -109,7 +109,7 @@ async function restoreFromArchive(stage: Stage): Promise<void> {
   await killNode(stage, await stage.leader(0));
   const earlier = await archivedMoment(stage);
   const { time, atMs } = await archivedMoment(stage);
-  const words = [stage.site.path('archive'), '--at', time, '--copy'];
+  const words = [stage.site.path('archive'), '--at', time];
   await restoreIntoNew(stage, words, earlier.atMs - archiveStepMs, atMs + archiveStepMs);
 }
 

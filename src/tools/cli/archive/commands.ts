@@ -7,6 +7,13 @@ import { exitCodes } from '../common/exit-codes.js';
 import type { Flag } from '../common/flag.js';
 import { keyEncodingFlag } from '../common/shared-flags.js';
 
+const branchFlag: Flag = {
+  key: 'branch',
+  kind: 'text',
+  placeholder: 'name',
+  description: 'the branch of an archive, if several stores have continued its history',
+};
+
 export const archiveRestoreFlags: readonly Flag[] = [
   {
     key: 'at',
@@ -21,18 +28,13 @@ export const archiveRestoreFlags: readonly Flag[] = [
     description: 'put only these keys of an archive back, into a store that may be in use',
   },
   keyEncodingFlag,
-  {
-    key: 'copy',
-    kind: 'switch',
-    description: 'leave the archive to its store; otherwise that store is fenced from it',
-  },
+  branchFlag,
   {
     key: 'allowGap',
     kind: 'switch',
     description: 'if the archive lacks the time of --at, take the last restore point before it',
   },
   { key: 'dryRun', kind: 'switch', description: 'say what an archive would change, and stop' },
-  { key: 'yes', kind: 'switch', description: 'take the archive from a running store unasked' },
 ];
 
 const archiveArgument: CommandArgument = {
@@ -42,7 +44,7 @@ const archiveArgument: CommandArgument = {
 
 const shared = {
   arguments: [archiveArgument],
-  flags: engineFlags.filter(({ key }) => key === 'archiveKeyFile'),
+  flags: [...engineFlags.filter(({ key }) => key === 'archiveKeyFile'), branchFlag],
   exits: [exitCodes.unhealthy],
 };
 
@@ -59,8 +61,8 @@ const status = command('archive status', async () => (await import('./run.js')).
   ],
   summary: 'show the times that an archive can restore',
   about:
-    'Shows the times that can be restored, the gaps, the bases, and the store that may write to ' +
-    'the archive. It finds missing segments by their names; themis archive verify reads all.',
+    'Shows the times that can be restored, the gaps, the bases, the store and the branches. ' +
+    'It finds missing segments by their names; themis archive verify reads all.',
   examples: [
     { line: 'themis archive status /mnt/nas/archive', what: 'in a folder' },
     { line: 'themis archive status s3://backups/shop -o json', what: 'in a bucket, for programs' },
@@ -81,22 +83,4 @@ const verify = command('archive verify', async () => (await import('./run.js')).
   ],
 });
 
-const release = command('archive release', async () => (await import('./run.js')).release, {
-  ...shared,
-  flags: [
-    ...shared.flags,
-    { key: 'to', kind: 'text', placeholder: 'store', description: 'the id of a former owner' },
-  ],
-  summary: 'let a store that was rolled back or fenced write to its archive again',
-  about:
-    'A store that lacks writes which its archive has does not write to it. After this, the next ' +
-    'copy of that store that runs with the archive goes on in it from a new base, so stop all ' +
-    'other copies first. Earlier restore points stay until they expire. After a restore whose ' +
-    'store has not run with the archive yet, it gives the archive back to the former store.',
-  examples: [
-    { line: 'themis archive release /mnt/nas/archive', what: 'after a return to a snapshot' },
-    { line: 'themis archive release s3://backups/shop --archive-key-file key', what: 'encrypted' },
-  ],
-});
-
-export const archiveCommands: readonly Command[] = [status, verify, release];
+export const archiveCommands: readonly Command[] = [status, verify];

@@ -1,16 +1,17 @@
-/** themis archive status, verify and release. */
+/** themis archive status and verify. */
 import { usageError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { keepProcessAlive } from '../../../runtime/io/index.js';
 import {
   type ArchiveObjects,
+  branchText,
+  chooseBranch,
+  hasData,
   keysText,
   lackingKeys,
   openArchive,
-  readContents,
+  readBranches,
   rehearse,
-  releaseArchive,
-  restoreWriter,
   type TimeSpan,
   timeText,
   wholeTimes,
@@ -40,11 +41,17 @@ export async function withArchive<T>(
   }
 }
 
+async function chosenBranch({ settings }: CommandContext, whole: ArchiveObjects) {
+  const all = await readBranches(whole);
+  const chosen = chooseBranch(all, null, settings.text('branch') ?? undefined);
+  return { ...chosen, others: all.filter((one) => one !== chosen && hasData(one)) };
+}
+
 export function status(context: CommandContext): Promise<Answer> {
   const ageMsMax = maxAgeOf(context);
-  return withArchive(context, async (archive) => {
-    const { location, isEncrypted } = archive;
-    const contents = await readContents(archive);
+  return withArchive(context, async (whole) => {
+    const { location, isEncrypted } = whole;
+    const { archive, contents, others } = await chosenBranch(context, whole);
     const { head, spans } = contents;
     const { times, damage: hole } = await wholeTimes(archive, spans);
     const damage = contents.damage ?? hole;
@@ -62,9 +69,8 @@ export function status(context: CommandContext): Promise<Answer> {
       pairs.push(['newest', `${durationText(Math.max(0, ageMs))} ago`]);
       pairs.push(['bases', `${bases.length}, the newest of ${bases.at(-1)}`]);
     }
-    const restored = head?.header.writer === restoreWriter ? head.header.restored : undefined;
-    const restoredTo = restored === undefined ? null : timeText(restored.timeMs);
-    if (restoredTo !== null) pairs.push(['restored', `to ${restoredTo}, and not continued yet`]);
+    if (others.length > 0) pairs.push(['branch', archive.name]);
+    for (const other of others) pairs.push(['also has', branchText(other)]);
     const keys = await lackingKeys(archive);
     if (keys.length > 0) pairs.push(['lacks', `at some restore points, ${keysText(keys)}`]);
     if (problem !== null) pairs.push(['problem', problem]);
@@ -78,7 +84,8 @@ export function status(context: CommandContext): Promise<Answer> {
         ageMs,
         bases,
         problem,
-        restoredTo,
+        branch: archive.name,
+        otherBranches: others.map((other) => other.archive.name),
         lacking: keys.map(textOf),
       },
       text: renderPairs(pairs, context.terminal.columns),
@@ -115,7 +122,8 @@ function gapsBetween(times: readonly TimeSpan[]): TimeSpan[] {
 
 export function verify(context: CommandContext): Promise<Answer> {
   const { terminal, environment } = context;
-  return withArchive(context, async (archive) => {
+  return withArchive(context, async (whole) => {
+    const { archive } = await chosenBranch(context, whole);
     const progress = startProgress(terminal, environment.clock, 'Verify');
     const onStep = (timeMs: number) => progress.update(0, () => timeText(timeMs));
     const report = await rehearse(archive, onStep).finally(() => progress.clear());
@@ -145,16 +153,6 @@ export function verify(context: CommandContext): Promise<Answer> {
       exitCode: isWhole ? exitCodes.ok : exitCodes.unhealthy,
       text: `${verdict} ${location}\n${renderPairs(pairs, terminal.columns)}`,
     };
-  });
-}
-
-export function release(context: CommandContext): Promise<Answer> {
-  return withArchive(context, async (archive) => {
-    const { location } = archive;
-    const owner = await releaseArchive(archive, context.settings.text('to') ?? undefined);
-    const next = `the next copy of the store ${owner} that runs with it goes on from a new base`;
-    const text = `${context.terminal.style.good('released')} ${location}: ${next}`;
-    return { value: { location, owner }, isLine: true, text };
   });
 }
 

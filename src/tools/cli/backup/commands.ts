@@ -48,8 +48,7 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
     'The new store may have another layout: replicas, or devices on other drives. With ' +
     '--endpoints it fills an empty cluster, which refuses new clients from the end of that check ' +
     'until it is full. After an interruption the same command goes on where it ended. From an ' +
-    'archive it restores the last restore point at or before --at, and gives the archive to the ' +
-    'restored store unless --copy is set.',
+    'archive it restores the last restore point at or before --at, and only reads the archive.',
   arguments: [{ ...backupArgument, description: 'the folder of a backup or archive, or s3://...' }],
   flags: [rate, skipLost, ...archiveRestoreFlags],
   examples: [

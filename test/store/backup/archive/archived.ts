@@ -13,11 +13,14 @@ import {
   systemRandom,
 } from '../../../../src/runtime/io/index.js';
 import { BlobReference, pagesOf, userRange } from '../../../../src/storage/state/index.js';
+import type { RestoreChoice } from '../../../../src/store/backup/archive/archive-reader.js';
 import type { ArchiveOptions } from '../../../../src/store/backup/archive/archiver.js';
 import {
   Archiver,
+  hasData,
   openArchive,
   type RestorePoint,
+  readBranches,
   restorePointAt,
 } from '../../../../src/store/backup/index.js';
 import type { PublicStore } from '../../../../src/store/contract/index.js';
@@ -128,10 +131,10 @@ export class Stepped {
 export async function stateAt(
   location: string,
   atMs: number | null,
-  { keyFile, ...choice }: { keyFile?: string; sortBytes?: number; allowsGap?: boolean } = {},
+  { keyFile, ...choice }: { keyFile?: string } & Partial<RestoreChoice> = {},
 ): Promise<Record<string, string>> {
   const archive = await openArchive(location, { keyFile });
-  const point = await restorePointAt(archive, { atMs, range: null, takesOver: false, ...choice });
+  const point = await restorePointAt(archive, { atMs, range: null, ...choice });
   const state: Record<string, string> = {};
   try {
     for await (const page of pagesOf(point.source.iterate(userRange({})), 100)) {
@@ -148,7 +151,15 @@ export async function stateAt(
   }
 }
 
-/** Gives the archive to an empty store in `folder`, as the end of a restore does. */
+/** The newest state of each branch, `main` first. */
+export async function statesOf(location: string): Promise<Record<string, string>[]> {
+  const branches = (await readBranches(await openArchive(location))).filter(hasData);
+  return Promise.all(
+    branches.map(({ archive }) => stateAt(location, null, { branch: archive.name })),
+  );
+}
+
+/** Gives the archive to an empty store in `folder`, as a container's restore does. */
 export async function handOver({ beforeFinish }: RestorePoint, folder: string): Promise<void> {
   const heir = await openAnyStore(validateOptions(folder, small));
   await beforeFinish(heir).finally(() => heir.close());

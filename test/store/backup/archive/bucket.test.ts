@@ -7,8 +7,16 @@ import { open, restoreFrom } from '../../../../src/api/database/index.js';
 import { KiB, messageOf } from '../../../../src/runtime/base/index.js';
 import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
 import { arenaText } from '../../../../src/store/core/index.js';
-import { runCli } from '../../../tools/cli/spawn-cli.js';
-import { bytes, codeFrom, handOver, inFolder, Stepped, small, stateAt } from './archived.js';
+import {
+  bytes,
+  codeFrom,
+  handOver,
+  inFolder,
+  Stepped,
+  small,
+  stateAt,
+  statesOf,
+} from './archived.js';
 import { type Fault, impostors, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
 
 type At = (name: string) => string;
@@ -37,16 +45,17 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   const point = await restorePointAt(objects, { atMs: null, range: null, takesOver: true });
   await handOver(point, at('heir'));
   await stepped.store.put(bytes('n'), bytes('3'));
-  await stepped.stepUntil(() => stepped.archiver.status().state === 'fenced');
+  await stepped.stepUntil(() => stepped.eventNames.includes('archive branched'));
   await stepped.close();
-  assert.equal(await stateAt(archive, null, { keyFile }), { large: '101376 x 7', n: '2' });
+  const taken = await stateAt(archive, null, { keyFile, branch: 'main' });
+  assert.equal(taken, { large: '101376 x 7', n: '2' });
   if (isReal) assert.is((await rehearse(objects, () => undefined)).largeValues, 1);
   assert.ok(bucket.pagedLists > 0);
 }
 
-async function throughRelease(at: At): Promise<void> {
-  const archive = 's3://backups/released';
-  await (await Stepped.open(at('first'), { archive })).close();
+async function throughRollback(at: At): Promise<void> {
+  const archive = 's3://backups/branched';
+  await (await Stepped.open(at('first'), { archive, isEmbedded: true })).close();
   cpSync(at('first'), at('stale'), { recursive: true });
   const first = await Stepped.open(at('first'), { archive });
   await first.store.put(bytes('n'), bytes('first'));
@@ -54,13 +63,9 @@ async function throughRelease(at: At): Promise<void> {
   await first.close();
   const stale = await Stepped.open(at('stale'), { archive }, {}, before + 1_000);
   await stale.store.put(bytes('n'), bytes('stale'));
-  assert.is(stale.archiver.status().state, 'fenced');
-  const released = await runCli(['archive', 'release', archive], { cwd: at('') });
-  assert.is(released.exit, 0, released.err);
-  await stale.stepUntil(() => stale.archiver.status().state === 'shipping');
   await stale.close();
   assert.equal(await stateAt(archive, before), { n: 'first' });
-  assert.equal(await stateAt(archive, null), { n: 'stale' });
+  assert.equal(await statesOf(archive), [{ n: 'first' }, { n: 'stale' }]);
 }
 
 /** An object that began with such a value would be taken for the page of a gateway. */
@@ -74,7 +79,7 @@ async function withMarkup(at: At): Promise<void> {
   await stepped.close();
   const objects = await openArchive(archive);
   assert.is((await objects.store.list('values')).length, pages.length);
-  const point = await restorePointAt(objects, { atMs: null, range: null, takesOver: false });
+  const point = await restorePointAt(objects, { atMs: null, range: null });
   await restoreFrom(point.source, at('restored'), { store: small }).finally(() => point.close());
   const db = await open<string, Buffer>(at('restored'), { ...small, valueEncoding: 'buffer' });
   const values = await db.getMany(['0', '1', '2']).finally(() => db.close());
@@ -82,7 +87,7 @@ async function withMarkup(at: At): Promise<void> {
 }
 
 async function throughImpostors(bucket: TestBucket): Promise<void> {
-  const { store } = await openArchive('s3://backups/released');
+  const { store } = await openArchive('s3://backups/branched');
   for (const fault of Object.keys(impostors) as Fault[]) {
     const once = <T>(call: () => Promise<T>): Promise<T> => {
       const faults = [fault];
@@ -122,7 +127,7 @@ async function refusals(bucket: TestBucket, at: At): Promise<void> {
   assert.match(await failureOf('s3://backups/shop'), 'SignatureDoesNotMatch');
 }
 
-test('it ships, restores, expires, fences and releases through faults, and names refusals', () =>
+test('it ships, restores, expires, and branches through faults, and names refusals', () =>
   inFolder(async (at) => {
     const bucket = await startBucket(at('weed'));
     Object.assign(process.env, {
@@ -134,7 +139,7 @@ test('it ships, restores, expires, fences and releases through faults, and names
     });
     try {
       await throughFaults(bucket, at);
-      await throughRelease(at);
+      await throughRollback(at);
       await withMarkup(at);
       await throughImpostors(bucket);
       await refusals(bucket, at);

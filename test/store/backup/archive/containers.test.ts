@@ -23,7 +23,16 @@ import { ArchiveObjects, accessTo } from '../../../../src/store/backup/archive/a
 import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
 import { testIf } from '../../../runner/skip.js';
 import { program, runCli } from '../../../tools/cli/spawn-cli.js';
-import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
+import {
+  bytes,
+  codeFrom,
+  inFolder,
+  optionsFor,
+  Stepped,
+  small,
+  stateAt,
+  statesOf,
+} from './archived.js';
 
 const large = 'x'.repeat(99 * KiB);
 const nobody = 65_534;
@@ -90,7 +99,7 @@ test('if-missing skips no write that is shipped during its restore', () =>
   inFolder(async (at) => {
     const options = { archive: at('archive'), restore: 'if-missing' } as const;
     await run(at('old'), options);
-    const choice = { atMs: null, range: null, takesOver: true, isUnattended: true };
+    const choice = { atMs: null, range: null, takesOver: true };
     const point = await restorePointAt(await openArchive(at('archive')), choice);
     assert.is(await run(at('old'), options), 2);
     const given = { store: small, beforeFinish: point.beforeFinish };
@@ -98,6 +107,20 @@ test('if-missing skips no write that is shipped during its restore', () =>
     assert.is(await codeFrom(restored), 'THEMIS_ARCHIVE_FENCED');
     assert.is(await run(at('new'), options), 3);
     assert.is(await run(at('next'), options), 4);
+  }));
+
+test('a replaced container is fenced, and without if-missing it begins a branch', () =>
+  inFolder(async (at) => {
+    const quiet = { archive: at('archive'), onEvent: () => undefined };
+    const options = { ...quiet, restore: 'if-missing' } as const;
+    for (const name of ['old', 'new', 'new']) await run(at(name), options);
+    assert.is(await codeFrom(run(at('old'), options)), 'THEMIS_ARCHIVE_FENCED');
+    assert.is(await run(at('next'), options), 4);
+    assert.is(await run(at('old'), quiet), 3);
+    assert.equal(
+      (await statesOf(quiet.archive)).map(({ runs }) => runs),
+      ['4', '3'],
+    );
   }));
 
 /** An empty store that has begun the archive, as its last segment shows it. */

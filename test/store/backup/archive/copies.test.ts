@@ -1,61 +1,64 @@
-/** Of several copies of a store, only the one with the archive's history writes to it. */
+/** Of several copies of a store, each continuation is archived in a branch of its own. */
 // long: each case archives a store and its copies
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
-import { backupPorts } from '../../../../src/api/database/open-any-store.js';
+import { backupPorts, openAnyStore } from '../../../../src/api/database/open-any-store.js';
 import { KiB, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
+import { validateOptions } from '../../../../src/runtime/config/index.js';
 import { probeKeysStart } from '../../../../src/storage/state/index.js';
 import {
   backUp,
   openArchive,
-  releaseArchive,
   restorePointAt,
   sourceOfStore,
 } from '../../../../src/store/backup/index.js';
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
-import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
+import {
+  bytes,
+  codeFrom,
+  inFolder,
+  optionsFor,
+  Stepped,
+  small,
+  stateAt,
+  statesOf,
+} from './archived.js';
 
 const stateOf = ({ archiver }: Stepped) => archiver.status().state;
 
 /** The store `db`, which runs, and its folder `copy` from before. */
 async function withCopy(at: (name: string) => string, options = {}): Promise<Stepped> {
   const archive = at('archive');
-  await (await Stepped.open(at('db'), { archive }, options)).close();
+  await (await Stepped.open(at('db'), { archive, isEmbedded: true }, options)).close();
   cpSync(at('db'), at('copy'), { recursive: true });
   return Stepped.open(at('db'), { archive }, options);
 }
 
 for (const options of [{}, { replicas: 3, shards: 1 }]) {
-  test(`a stale copy is fenced until the archive is released, ${JSON.stringify(options)}`, () =>
+  test(`a stale copy counts from its first write on, ${JSON.stringify(options)}`, () =>
     inFolder(async (at) => {
       const archive = at('archive');
       const original = await withCopy(at, options);
       await original.store.put(bytes('n'), bytes('1'));
-      const copy = await Stepped.open(at('copy'), { archive }, options, await original.step());
-      assert.is(stateOf(copy), 'fenced');
-      assert.match(copy.archiver.status().problem ?? '', /"themis archive release .*".*\.$/);
+      const before = await original.step();
+      const copy = await Stepped.open(at('copy'), { archive }, options, before + 1_000);
+      assert.equal([stateOf(copy), copy.eventNames[0]], ['shipping', 'archive branched']);
+      assert.equal(await stateAt(archive, null), { n: '1' });
       // It passes the version that the archive has, with other writes.
       for (const value of '12345') await copy.store.put(bytes('a'), bytes(value));
-      for (let second = 0; second < 6; second++) await copy.step();
-      await original.store.put(bytes('n'), bytes('2'));
-      const before = await original.step();
-      assert.equal([stateOf(original), stateOf(copy)], ['shipping', 'fenced']);
-      for (const value of '3456789') await original.store.put(bytes('n'), bytes(value));
+      await copy.close();
+      for (const value of '23456789') await original.store.put(bytes('n'), bytes(value));
       await original.step();
       await original.close();
-      assert.equal(await stateAt(archive, null), { n: '9' });
-
-      await releaseArchive(await openArchive(archive));
-      await copy.stepUntil(() => stateOf(copy) === 'shipping');
-      await copy.close();
-      // The longer log of the original does not continue a chain that has no write yet.
-      const former = await Stepped.open(at('db'), { archive }, options, copy.time.nowMs + 1);
-      assert.is(stateOf(former), 'fenced');
-      await former.close();
-      assert.equal(await stateAt(archive, before), { n: '2' });
-      assert.equal(await stateAt(archive, null), { a: '5' });
+      assert.not(original.eventNames.includes('archive branched'));
+      assert.equal(await statesOf(archive), [{ n: '9' }, { a: '5' }]);
+      assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+      assert.equal(await stateAt(archive, before), { n: '1' });
+      const again = await Stepped.open(at('copy'), { archive }, options, before + 2_000);
+      await again.close();
+      assert.not(again.eventNames.includes('archive branched'), 'it continues its branch');
     }));
 }
 
@@ -80,9 +83,11 @@ for (const options of [{}, { replicas: 3, shards: 1 }]) {
       const original = await Stepped.open(at('db'), { archive }, options);
       await writeAll(original, { later: '1' });
       await original.step(10_000);
-      assert.is(stateOf(original), 'fenced');
       await original.close();
-      assert.equal(await stateAt(archive, null), { job: 'done', order: 'co' });
+      assert.equal(await statesOf(archive), [
+        { job: 'done', order: 'co' },
+        { job: 'done', later: '1', order: 'db' },
+      ]);
     }));
 }
 
@@ -120,14 +125,14 @@ test('a first segment that arrives after the next attempt does not fence its sto
     assert.equal(await stateAt(archive, null), { first: '1', second: '1' });
   }));
 
-test('with trimmed logs, the store goes on from a new base and its stale copy does not', () =>
+test('with trimmed logs, the store goes on from a new base and its stale copy in a branch', () =>
   inFolder(async (at) => {
     const archive = at('archive');
     const first = await withCopy(at);
     await writeAll(first, { n: '1' });
     await first.close();
     rmSync(at('db/archive.json'));
-    for (const [name, state] of Object.entries({ copy: 'fenced', db: 'shipping' })) {
+    for (const name of ['copy', 'db']) {
       const db = await open(at(name), { ...small, snapshotLogBytes: 1 * MiB });
       const isKept = () => codeFrom(db.watch({ since: 1 })[Symbol.asyncIterator]().next());
       do {
@@ -137,11 +142,11 @@ test('with trimmed logs, the store goes on from a new base and its stale copy do
       await db.put('n', name);
       await db.close();
       const stepped = await Stepped.open(at(name), { archive });
-      assert.is(await settled(stepped), state);
+      assert.is(await settled(stepped), 'shipping');
       assert.is(stepped.eventNames.includes('archive gap'), name === 'db');
       await stepped.close();
     }
-    assert.equal(await stateAt(archive, null), { n: 'db' });
+    assert.equal(await statesOf(archive), [{ n: 'db' }, { n: 'copy' }]);
   }));
 
 for (const options of [{}, { replicas: 3, shards: 2 }]) {
@@ -248,9 +253,10 @@ for (const kind of ['probe', 'expiry'] as const) {
       for (let start = 0; start < 2; start++) {
         const stale = await Stepped.open(at('copy'), { archive });
         for (const key of 'abcde') await upkeep(stale, key, kind);
-        assert.is(await settled(stale), 'fenced');
+        await settled(stale);
         await stale.close();
       }
+      assert.equal(await statesOf(archive), [{ n: '1' }, {}]);
       assert.equal(await stateAt(archive, null), { n: '1' });
     }));
 }
@@ -275,31 +281,32 @@ test('of two idle copies one gives way, until the other stops or it is written t
     for (let round = 0; round < 2; round++) await settled(copy);
     assert.is(stateOf(copy), 'shipping');
     await original.store.put(bytes('n'), bytes('1'));
-    assert.equal([await settled(original), await settled(copy)], ['shipping', 'fenced']);
+    assert.equal([await settled(original), await settled(copy)], ['shipping', 'shipping']);
     await Promise.all([original.close(), copy.close()]);
+    assert.equal(await statesOf(archive), [{ n: '1' }, {}]);
     assert.equal(await stateAt(archive, null), { n: '1' });
   }));
 
-test('a recovery that accepts a loss goes on, and fences those that it gave up', () =>
+test('a recovery that accepts a loss replaces those that it gave up, unless they run again', () =>
   inFolder(async (at) => {
     const archive = at('archive');
     const givenUp = await withCopy(at);
     for (const value of '123') await givenUp.store.put(bytes('lost'), bytes(value));
-    const survivor = await Stepped.open(at('copy'), { archive }, {}, await givenUp.step());
-    await skipLostVersions(survivor.store, Date.now());
-    await survivor.stepUntil(() => stateOf(survivor) === 'shipping');
-    assert.ok(survivor.eventNames.includes('archive gap'));
+    const timeMs = await givenUp.step();
+    const recovered = await openAnyStore(validateOptions(at('copy'), small));
+    await skipLostVersions(recovered, Date.now()).finally(() => recovered.close());
+    const survivor = await Stepped.open(at('copy'), { archive }, {}, timeMs);
     const { loss } = await sourceOfStore(survivor.store, '').lineage();
     await survivor.close();
-    await givenUp.store.put(bytes('late'), bytes('1'));
-    await givenUp.stepUntil(() => stateOf(givenUp) === 'fenced');
-    await givenUp.close();
     assert.equal(await stateAt(archive, null), {});
-    const choice = { atMs: null, range: null, takesOver: false };
+    const choice = { atMs: null, range: null };
     const point = await restorePointAt(await openArchive(archive), choice);
     assert.ok(loss !== null);
     assert.is((await point.source.lineage()).loss, loss, 'a restored store inherits the loss');
     await point.close();
+    await givenUp.store.put(bytes('late'), bytes('1'));
+    await givenUp.close();
+    assert.equal(await stateAt(archive, null), { late: '1', lost: '3' });
   }));
 
 test('a store from the archive replaces only the backups up to its restore point', () =>
@@ -316,7 +323,7 @@ test('a store from the archive replaces only the backups up to its restore point
     await db.close();
     const outcomes: unknown[] = [];
     for (const atMs of times) {
-      const choice = { atMs: atMs - 1, range: null, takesOver: false };
+      const choice = { atMs: atMs - 1, range: null };
       const point = await restorePointAt(await openArchive(archive), choice);
       await restoreFrom(point.source, at(`${atMs}`), {}).finally(point.close);
       const heir = await open(at(`${atMs}`));
@@ -326,7 +333,7 @@ test('a store from the archive replaces only the backups up to its restore point
     assert.equal(outcomes, ['THEMIS_FOLDER_INVALID', 'ok']);
   }));
 
-test('after a takeover, the newest moment is the one that was restored', () =>
+test('a restored store replaces the former one once it runs with the archive', () =>
   inFolder(async (at) => {
     const archive = at('archive');
     const former = await Stepped.open(at('db'), { archive });
@@ -335,11 +342,13 @@ test('after a takeover, the newest moment is the one that was restored', () =>
     await former.store.put(bytes('n'), bytes('undone'));
     const laterMs = await former.step();
     await former.close();
-    const choice = { atMs, range: null, takesOver: true };
+    const choice = { atMs, range: null };
     const { source, beforeFinish } = await restorePointAt(await openArchive(archive), choice);
     await restoreFrom(source, at('new'), { store: small, beforeFinish });
-    assert.equal(await stateAt(archive, null), { n: 'right' });
+    assert.equal(await stateAt(archive, null), { n: 'undone' });
     const heir = await Stepped.open(at('new'), { archive }, {}, laterMs + 1_000);
+    assert.equal(await stateAt(archive, null), { n: 'right' });
+    assert.equal(await stateAt(archive, laterMs - 1), { n: 'undone' });
     await heir.store.put(bytes('n'), bytes('new'));
     await heir.close();
     assert.equal(await stateAt(archive, null), { n: 'new' });
@@ -354,7 +363,7 @@ test('archives, URLs and backups are not taken for each other', () =>
     await db.close();
     assert.match(await restore(at('archive'), at('new')).then(String, String), 'is an archive');
     const range = { gte: bytes('a') };
-    const choice = { atMs: null, range, takesOver: false };
+    const choice = { atMs: null, range };
     const { source } = await restorePointAt(await openArchive(at('archive')), choice);
     const backup = await open(at('backup'));
     assert.is((await restoreFrom(source, backup, { range })).written, 0);

@@ -20,12 +20,22 @@ import {
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 import { Machine } from '../../../tools/cli/in-process.js';
 import { runCli } from '../../../tools/cli/spawn-cli.js';
-import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
+import {
+  bytes,
+  codeFrom,
+  inFolder,
+  optionsFor,
+  Stepped,
+  small,
+  stateAt,
+  statesOf,
+} from './archived.js';
 import { keys, startBucket, type TestBucket } from './s3-servers.js';
 
 const dayMs = 86_400_000;
 const verify = async (location: string) => rehearse(await openArchive(location), () => undefined);
 
+/** Takes the branch over, as containers do, and as 0.5.0 did for any time. */
 async function restoreTo(
   archive: string,
   atMs: number | null,
@@ -34,7 +44,7 @@ async function restoreTo(
 ) {
   const choice = { atMs, range: null, takesOver: true };
   const { source, beforeFinish } = await restorePointAt(await openArchive(archive), choice);
-  await restoreFrom(source, folder, { store, beforeFinish, onLost: () => undefined });
+  await restoreFrom(source, folder, { store, beforeFinish });
 }
 
 async function put(stepped: Stepped, key: string, value: string, stepMs?: number): Promise<number> {
@@ -48,15 +58,10 @@ test('restored stores continue without a base, in any layout and from any time',
   inFolder(async (at) => {
     const archive = at('archive');
     const first = await Stepped.open(at('first'), { archive }, {}, Date.now() - 3_000);
-    await first.store.put(bytes('lost'), Buffer.alloc(99 * KiB, 1));
-    await first.step();
-    const [lost] = fs.readdirSync(`${archive}/values`);
     await first.store.put(bytes('large'), Buffer.alloc(99 * KiB, 2));
     const atMs = await put(first, 'n', 'kept');
     await put(first, 'n', 'undone');
     await first.close();
-    const value = fs.readFileSync(`${archive}/values/${lost}`);
-    fs.rmSync(`${archive}/values/${lost}`);
     const expected: Record<string, string> = { large: '101376 x 2', n: 'kept' };
     for (const [name, layout] of Object.entries({
       second: { replicas: 3, shards: 2 },
@@ -70,7 +75,6 @@ test('restored stores continue without a base, in any layout and from any time',
       assert.equal(await stateAt(archive, null), expected);
     }
     assert.is(fs.readdirSync(`${archive}/bases`).length, 1);
-    fs.writeFileSync(`${archive}/values/${lost}`, value);
     assert.is((await verify(archive)).entries, 4);
   }));
 
@@ -236,41 +240,67 @@ test('the command line tells when a clear of a running embedded store began', ()
     assert.match(out, /A clear, begun at \S+, deleted 1 key/);
   }));
 
-test('a restore asks or warns before it fences a running store, and release undoes it', () =>
+test('a restore only reads, and lists the branches if two stores have gone on', () =>
   inFolder(async (at) => {
     const archive = at('archive');
-    // With its clock ahead, it is not overdue however long the commands take.
-    const running = await Stepped.open(at('db'), { archive }, {}, Date.now() + dayMs);
-    const time = timeText((await put(running, 'n', '1')) - 1);
-    const restore = (name: string, answer?: string, ...more: string[]) => {
-      const words = [
-        'restore',
-        archive,
-        '--at',
-        time,
-        '--dir',
-        at(name),
-        '--segment-bytes',
-        '1MiB',
-      ];
-      const terminal = answer === undefined ? {} : { stdin: [answer], isInteractive: true };
-      return new Machine().run([...words, ...more], terminal);
+    const running = await Stepped.open(at('db'), { archive });
+    await put(running, 'n', '1');
+    const run = (...words: string[]) => runCli(words, { cwd: at('') });
+    const restore = (name: string, ...more: string[]) => {
+      return run('restore', archive, '--dir', at(name), '--segment-bytes', '1MiB', ...more);
     };
-    assert.match((await restore('dry', '', '--dry-run')).out, 'would take the archive from');
-    assert.match((await restore('refused', '\n')).err, /\[y\/N\].*Nothing was restored/s);
-    assert.not(['dry', 'refused'].some((name) => fs.existsSync(at(name))));
-    await running.step();
-    assert.is(running.archiver.status().state, 'shipping');
-    assert.match((await restore('drill')).err, /^warning: .*--copy/);
-    assert.equal([(await restore('again', '\n')).err], [''], 'nothing runs with the archive now');
-    await running.stepUntil(() => running.archiver.status().state === 'fenced');
-    await new Machine().run(['archive', 'release', archive]);
-    await running.store.put(bytes('n'), bytes('2'));
-    await running.stepUntil(() => running.archiver.status().state === 'shipping');
-    assert.equal(await stateAt(archive, null), { n: '2' });
-    assert.is((await restore('agreed', 'y\n')).exit, 0);
-    await running.close();
+    const files = () => fs.readdirSync(archive, { recursive: true }).sort();
+    const before = files();
+    assert.equal([(await restore('drill')).exit, files()], [0, before]);
+
+    const drill = await Stepped.open(at('drill'), { archive });
+    await put(running, 'n', '2');
+    assert.equal(await stateAt(archive, null), { n: '2' }, 'the drill has no write yet');
+    await put(drill, 'n', 'fixture');
+    await Promise.all([drill.close(), running.close()]);
+    const listing = /--branch with one of: main \(store \w+, .*\); \w{12} \(/;
+    for (const { err } of [await restore('new'), await run('archive', 'status', archive)]) {
+      assert.match(err.replace(/\s+/g, ' '), listing);
+    }
+    const container = { ...small, archive, restore: 'if-missing' } as const;
+    assert.is(await codeFrom(open(at('container'), container)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+    assert.match((await restore('new', '--branch', 'other')).err, 'no branch "other"');
+
+    assert.match((await restore('new', '--branch', 'main')).out, 'from the branch main');
+    await (await open(at('new'), { ...small, archive })).close();
+    assert.match((await run('archive', 'status', archive)).out, /^also has +main/m);
+    assert.is((await run('archive', 'verify', archive)).exit, 0);
+    for (const name of ['first', 'second']) {
+      const db = await open(at(name), container);
+      await db.put(name, 'x').finally(() => db.close());
+    }
+    assert.equal(await stateAt(archive, null), { first: 'x', n: '2', second: 'x' });
   }));
+
+for (const runsAgain of [false, true]) {
+  test(`retention removes only a replaced branch; its store runs again: ${runsAgain}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const former = await Stepped.open(at('former'), { archive, archiveRetentionSeconds: 86_400 });
+      await former.store.put(bytes('large'), Buffer.alloc(99 * KiB, 1));
+      await put(former, 'n', 'former');
+      const point = await restorePointAt(await openArchive(archive), { atMs: null, range: null });
+      await restoreFrom(point.source, at('heir'), {
+        store: small,
+        beforeFinish: point.beforeFinish,
+      });
+      if (runsAgain) await put(former, 'n', 'later');
+      await former.archiver.abort().then(() => former.store.close());
+      const heir = await Stepped.open(at('heir'), { archive }, {}, former.time.nowMs + 1_000);
+      for (let step = 0; step < 12; step++) await put(heir, 'n', 'heir', dayMs / 4);
+      await heir.close();
+      const left = (await statesOf(archive)).map(({ n }) => n);
+      assert.equal(left, runsAgain ? ['later', 'heir'] : ['heir']);
+      assert.is(fs.readdirSync(`${archive}/values`).length, Number(runsAgain));
+      const empty = open(at('empty'), { ...small, archive });
+      assert.is(await codeFrom(empty), 'THEMIS_ARCHIVE_FOREIGN');
+    }));
+}
 
 test('a time after the newest moment does not fall into the jump of an earlier clock', () =>
   inFolder(async (at) => {

@@ -8,10 +8,9 @@ import {
   lackingKeys,
   openArchive,
   rehearse,
-  releaseArchive,
   restorePointAt,
 } from '../../../../src/store/backup/index.js';
-import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
+import { bytes, codeFrom, inFolder, Stepped, small, stateAt, statesOf } from './archived.js';
 
 const large = (fill: number): Buffer => Buffer.alloc(99 * KiB, fill);
 
@@ -49,7 +48,7 @@ test('a base goes on without lost values, and a restore names them or leaves the
     const objects = await openArchive(archive);
     assert.equal((await lackingKeys(objects)).map(String), ['a', 'b']);
 
-    const { source } = await restorePointAt(objects, { atMs: null, range: null, takesOver: false });
+    const { source } = await restorePointAt(objects, { atMs: null, range: null });
     assert.match(await restoreFrom(source, at('new'), {}).then(String, messageOf), '"a", "b"');
     assert.not.ok(existsSync(at('new')));
     await source.requireWhole?.({ gte: bytes('c') });
@@ -95,13 +94,12 @@ test('a value that the archive had before the store lost it and other writes sta
     await ahead.store.put(bytes('lost'), bytes('1'));
     const timeMs = await ahead.step();
     await ahead.close();
-    await releaseArchive(await openArchive(archive));
     const survivor = await Stepped.open(at('survivor'), { archive }, {}, timeMs + 1_000);
     assert.is(await codeFrom(survivor.store.get(bytes('big'))), 'THEMIS_BLOB_LOST');
     await survivor.store.put(bytes('n'), bytes('1'));
     await survivor.step();
     await survivor.close();
-    assert.equal(await stateAt(archive, null), { big: '101376 x 3', n: '1' });
+    assert.equal((await statesOf(archive)).at(-1), { big: '101376 x 3', n: '1' });
   }));
 
 test.run();

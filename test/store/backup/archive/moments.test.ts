@@ -73,7 +73,6 @@ test('a replay reports each segment, and ends at its total', () =>
     const point = await restorePointAt(await openArchive(at('archive')), {
       atMs: null,
       range: null,
-      takesOver: false,
       onReplay: (segments, segmentsMax) => left.push(segmentsMax - segments),
     });
     await point.close();
@@ -89,19 +88,16 @@ test('a restored store has the sagas and the archive, and a range goes back into
     await db.batch(['a1', 'a2', 'b'].map((key) => ({ type: 'put', key, value: 'old' })));
     await db.close();
     const archive = await openArchive(options.archive);
-    const whole = await restorePointAt(archive, { atMs: null, range: null, takesOver: true });
+    const whole = await restorePointAt(archive, { atMs: null, range: null });
     await restoreFrom(whole.source, at('new'), { store: small, beforeFinish: whole.beforeFinish });
     const restored = await open(at('new'), options);
     assert.is((await restored.sagas.get('first'))?.state, 'completed');
     await restored.batch(['a1', 'a3', 'b'].map((key) => ({ type: 'put', key, value: 'new' })));
     const range = { gte: bytes('a'), lt: bytes('b') };
-    const part = await restorePointAt(archive, { atMs: whole.timeMs, range, takesOver: false });
+    const part = await restorePointAt(archive, { atMs: whole.timeMs, range });
     await restoreFrom(part.source, restored, { range });
     await restored.close();
     assert.equal(await stateAt(options.archive, null), { a1: 'old', a2: 'old', b: 'new' });
-    const former = await Stepped.open(at('db'), options);
-    assert.is(former.archiver.status().state, 'fenced');
-    await former.close();
   }));
 
 test('an archive that is away stops no write, reports its lag, and then gets every second', () =>
@@ -230,7 +226,7 @@ test('a restore says how many of its entries have expired', () =>
     };
     await store.write([put('later', 4e12), put('past', 1e12)]);
     await store.close();
-    const { out } = await runCli(['restore', 'archive', '--dir', 'new', '--copy'], {
+    const { out } = await runCli(['restore', 'archive', '--dir', 'new'], {
       cwd: at(''),
     });
     assert.match(String(out), '3 entries, 1 of them expired (3 written)');
@@ -240,7 +236,7 @@ test('a restore says how many of its entries have expired', () =>
     assert.match(String(again.out), '1 entry, 1 of them expired (0 written)');
   }));
 
-test('a range from the archive of another store comes with a warning', () =>
+test('a range from the archive of another store is refused', () =>
   inFolder(async (at) => {
     await (await Stepped.open(at('own'), { archive: at('archive') })).close();
     await (await open(at('other'), small)).close();
@@ -249,9 +245,9 @@ test('a range from the archive of another store comes with a warning', () =>
       return runCli(['restore', 'archive', ...flags], { cwd: at('') });
     };
     const [own, other] = await Promise.all([into('own'), into('other')]);
-    assert.equal([own.exit, other.exit], [0, 0]);
+    assert.equal([own.exit, other.exit], [0, 1]);
     assert.match(own.err, /^warning: no key had this prefix.*\n$/);
-    assert.match(other.err, /^warning: .*archive is the archive of the store \w+, and .*other is /);
+    assert.match(other.err, 'THEMIS_ARCHIVE_FOREIGN');
   }));
 
 test('a range with a part of a collection is refused, and export and import restore it', () =>
@@ -275,7 +271,7 @@ test('a range with a part of a collection is refused, and export and import rest
       }
       assert.is((await run('restore archive --dir db --prefix !$users2!')).exit, 0);
       assert.is(await users.count(), 0);
-      await run('restore archive --dir look --copy');
+      await run('restore archive --dir look');
       writeFileSync(at('lines'), (await run('collection export users --dir look')).out);
       await run('collection import users lines --dir db');
       assert.equal(await users.by('byName').get(['ada']), { id: 1, name: 'ada' });

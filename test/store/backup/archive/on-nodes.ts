@@ -21,6 +21,7 @@ import {
   fillStore,
   openArchive,
   Pace,
+  readBranches,
   readContents,
   rehearse,
   restorePointAt,
@@ -145,7 +146,7 @@ async function restoredNodes(restore: 'never' | 'if-missing'): Promise<void> {
     if (restore === 'never') {
       await world.until(() => reasons().every((own) => /This cluster is empty/.test(own.join())));
       const store = await clientOf(world, { restoring: true });
-      const choice = { atMs: null, range: null, takesOver: true };
+      const choice = { atMs: null, range: null };
       const point = await restorePointAt(await openArchive(archive), choice);
       const pace = new Pace(timing, {});
       await fillStore({ ...timing, ...point, store, location: 'nodes', range: null, pace });
@@ -159,16 +160,18 @@ async function restoredNodes(restore: 'never' | 'if-missing'): Promise<void> {
     await world.until(() => archivers.some((one) => (one.status().archivedMs ?? 0) > writtenMs));
     await store.close();
     assert.equal(await stateAt(archive, null), { after: '2', before: '1' });
-    const { spans } = await readContents(await openArchive(archive));
-    assert.is(spans.flatMap(({ bases }) => bases).length, 1);
+    const branches = await readBranches(await openArchive(archive));
+    const bases = branches.map(
+      ({ contents }) => contents.spans.flatMap((span) => span.bases).length,
+    );
+    assert.equal(bases, restore === 'never' ? [1, 1] : [1]);
   } finally {
     await world.close();
   }
 }
 
 for (const restore of ['never', 'if-missing'] as const) {
-  test(`new nodes are ready after their restore, and need no base, with ${restore}`, () =>
-    restoredNodes(restore));
+  test(`new nodes are ready after their restore, with ${restore}`, () => restoredNodes(restore));
 }
 
 const lackingMsMax = 5_000;

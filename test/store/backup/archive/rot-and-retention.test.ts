@@ -18,7 +18,7 @@ import {
 } from '../../../../src/store/backup/index.js';
 import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
 
-const newest = { atMs: null, range: null, takesOver: false };
+const newest = { atMs: null, range: null };
 const hourMs = 3_600_000;
 
 test('a restore inherits the loss of an earlier restore that has left a value out', () =>
@@ -34,9 +34,9 @@ test('a restore inherits the loss of an earlier restore that has left a value ou
       return (await source.lineage()).loss;
     };
     assert.is(await lossOfNewest(), null);
-    const takeover = { ...newest, takesOver: true };
-    const { source, beforeFinish } = await restorePointAt(await openArchive(archive), takeover);
+    const { source, beforeFinish } = await restorePointAt(await openArchive(archive), newest);
     await restoreFrom(source, at('new'), { store: small, beforeFinish, onLost: () => undefined });
+    await (await Stepped.open(at('new'), { archive })).close();
     assert.type(await lossOfNewest(), 'string');
   }));
 

@@ -1,0 +1,169 @@
+/**
+ * The branches of an archive. Each has its own log and bases: `main` at the top, the others in
+ * `branches/<name>/`. A store that does not continue the end of its branch begins another, so no
+ * store overwrites the history of another. The store records its branch:
+ *
+ *   key    `historyKeysStart`, the archive's id, "/branch"; in its first shard
+ *   value  JSON: BranchRecord
+ */
+import { createHash } from 'node:crypto';
+import { groupOf } from '../../../protocols/metadata/index.js';
+import { invalid, must, ThemisError } from '../../../runtime/base/index.js';
+import { historyKeysStart } from '../../../storage/state/index.js';
+import type { WatchedLogs } from '../../watch/index.js';
+import type { ArchiveObjects } from './archive-objects.js';
+import { removeAll } from './bases.js';
+import { type GroupPoint, newestPoints } from './histories.js';
+import type { Fork } from './segments.js';
+import { type ArchiveContents, readContents, timeText } from './spans.js';
+import { pauseMsMax } from './timeline.js';
+
+export interface BranchRecord {
+  readonly branch: string;
+  readonly replaces?: Fork['replaces'] | undefined;
+  /** The time of the restore, or the end of the branch that the store has left. */
+  readonly timeMs?: number;
+  readonly retentionMs?: number | undefined;
+  /** Another branch has the store's writes up to these points. */
+  readonly points?: readonly GroupPoint[] | undefined;
+}
+
+function placeOf(logs: WatchedLogs, archive: ArchiveObjects) {
+  const key = Buffer.concat([historyKeysStart, Buffer.from(`${archive.main.id}/branch`)]);
+  return [Math.min(...logs.shardsOf({}).map(groupOf)), key] as const;
+}
+
+/** Null for a store that has never left `main`. */
+export async function readBranchRecord(logs: WatchedLogs, archive: ArchiveObjects) {
+  const value = await logs.record(...placeOf(logs, archive));
+  return value === undefined ? null : (JSON.parse(Buffer.from(value).toString()) as BranchRecord);
+}
+
+export function recordBranch(logs: WatchedLogs, archive: ArchiveObjects, record: BranchRecord) {
+  // See `readsBlank`.
+  const value = Buffer.from(JSON.stringify({ ...record, hadBase: true }));
+  return logs.writeRecord(...placeOf(logs, archive), value);
+}
+
+/** Not random, so that two leaders of one cluster begin the same branch. */
+export function childName(parent: ArchiveObjects, logs: WatchedLogs): string {
+  const storeId = must(logs.storeId, 'a store that is archived has an id');
+  return createHash('sha256').update(`${parent.name} ${storeId}`).digest('hex').slice(0, 12);
+}
+
+export interface Branch {
+  readonly archive: ArchiveObjects;
+  readonly contents: ArchiveContents;
+}
+
+export async function readBranches(archive: ArchiveObjects): Promise<Branch[]> {
+  const branches: Branch[] = [];
+  for (const one of [archive.main, ...(await archive.laterBranches())]) {
+    branches.push({ archive: one, contents: await readContents(one) });
+  }
+  return branches;
+}
+
+/** Gives a restored store a branch that replaces all others. */
+export async function recordSuccessor(
+  logs: WatchedLogs,
+  { archive, contents }: Branch,
+  all: readonly Branch[],
+  nowMs: number,
+): Promise<void> {
+  await recordBranch(logs, archive, {
+    branch: childName(archive, logs),
+    replaces: endsOf(all),
+    timeMs: Math.ceil(nowMs),
+    retentionMs: contents.head?.header.retentionMs,
+    points: await newestPoints(logs),
+  });
+}
+
+/** The present ends of the branches, for `Fork.replaces`. */
+function endsOf(branches: readonly Branch[]): Fork['replaces'] {
+  const ends = branches.flatMap(({ archive, contents: { head } }) => {
+    return head === null ? [] : [[archive.name, head.fingerprint] as const];
+  });
+  return Object.fromEntries(ends);
+}
+
+/**
+ * `replaced`: a restored store has succeeded them, and their own stores have not run since.
+ * `untouched`: they replace none, and have no write of their own.
+ */
+function retiredAmong(branches: readonly Branch[]) {
+  const ends = endsOf(branches);
+  const [replaced, untouched] = [new Set<string>(), new Set<string>()];
+  for (const { archive, contents } of branches) {
+    const fork = contents.head?.header.fork;
+    const claims = Object.entries(fork?.replaces ?? {});
+    const isSuccessor =
+      claims.length > 0 && claims.every(([name, end]) => (ends[name] ?? end) === end);
+    if (!isSuccessor && fork?.isUntouched) untouched.add(archive.name);
+    if (isSuccessor && contents.spans.length > 0) for (const [name] of claims) replaced.add(name);
+  }
+  return { replaced, untouched };
+}
+
+/** A damaged branch counts: it may be the one with the newest writes. */
+export function hasData({ contents }: Branch): boolean {
+  return contents.spans.length > 0 || contents.damage !== null;
+}
+
+/**
+ * The branch with this name, or else the only one that was in use at `atMs`, which is null for the
+ * present. Throws THEMIS_ARCHIVE_AMBIGUOUS and THEMIS_CONFIG_INVALID.
+ */
+export function chooseBranch(all: readonly Branch[], atMs: number | null, name?: string): Branch {
+  const main = must(all[0], 'every archive has the branch main');
+  const branches = all.filter(hasData);
+  const refusal = (what: string, listed: readonly Branch[]): string => {
+    const list = listed.map(branchText).join('; ');
+    return `The archive ${main.archive.location} has ${what}. Give --branch with one of: ${list}.`;
+  };
+  if (name !== undefined) {
+    const named = all.find(({ archive }) => archive.name === name);
+    if (named !== undefined) return named;
+    throw invalid(refusal(`no branch ${JSON.stringify(name)}`, branches));
+  }
+  const timeMs = atMs ?? Number.POSITIVE_INFINITY;
+  const { replaced, untouched } = retiredAmong(all);
+  const used = branches.filter(({ archive }) => !untouched.has(archive.name));
+  const begun = used.filter(({ contents: { spans } }) => {
+    return spans.length === 0 || spans.some(({ fromMs }) => fromMs <= timeMs);
+  });
+  const rivals = begun.filter(({ archive, contents: { spans } }) => {
+    const hasTime = spans.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
+    return hasTime || !replaced.has(archive.name);
+  });
+  if (rivals.length > 1) {
+    const what = 'several stores that have continued one history';
+    throw new ThemisError('THEMIS_ARCHIVE_AMBIGUOUS', refusal(what, rivals));
+  }
+  // Without a rival, the time lies before all branches, or between one and its successor.
+  const endMs = ({ contents }: Branch): number => contents.head?.header.timeMs ?? 0;
+  const latest = begun.toSorted((a, b) => endMs(b) - endMs(a));
+  return rivals[0] ?? latest[0] ?? used[0] ?? branches[0] ?? main;
+}
+
+export function branchText({ archive, contents: { head, spans } }: Branch): string {
+  const [first, last] = [spans[0], spans.at(-1)];
+  if (!head || !first || !last) return `${archive.name} (damaged)`;
+  const times = `${timeText(first.fromMs)} to ${timeText(last.toMs)}`;
+  return `${archive.name} (store ${head.header.owner}, ${times})`;
+}
+
+/** Removes the replaced and untouched branches whose newest restore point is past the retention. */
+export async function expireBranches(own: ArchiveObjects, retentionMs: number, nowMs: number) {
+  if ((await own.laterBranches()).length === 0) return;
+  const branches = await readBranches(own);
+  const { replaced, untouched } = retiredAmong(branches);
+  for (const { archive, contents } of branches) {
+    const { name } = archive;
+    const header = contents.head?.header;
+    if (!header || name === own.name || !(replaced.has(name) || untouched.has(name))) continue;
+    const keptMs = Math.max(retentionMs, header.retentionMs ?? 0);
+    if (nowMs - header.timeMs > keptMs + pauseMsMax(keptMs)) await removeAll(archive);
+  }
+}
