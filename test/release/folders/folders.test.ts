@@ -111,6 +111,7 @@ async function upgradeStore(unpacked: Unpacked, kind: keyof typeof settings): Pr
   if (kind === 'replicas') rmSync(join(store, 'node-1'), { recursive: true });
   const copies = hasBackup(kind, features) ? [join(folder, 'backup')] : [];
   if (paths.archive) copies.push(await restoreArchive(unpacked));
+  if (paths.archive) rmSync(join(store, 'archive.json'));
   await using(openAt(store), async (db) => {
     await verifyReads(db, unpacked);
     assert.deepEqual(await db.get(later[0]), later[1]);

@@ -154,7 +154,7 @@ testAddon('after accept-loss the archive gets a new base, and stays sound', asyn
   await before.step();
   await before.close();
   wreck(location);
-  const damaged = await open(location, small);
+  const damaged = await open(location, { ...small, archive });
   await assert.rejects(damaged.keys().all(), { code: 'THEMIS_RANGE_DAMAGED' });
   await damaged.close();
   const healing = { ...small, recovery: 'accept-loss' } as const;
