@@ -309,8 +309,10 @@ export const erasure: Topic = {
       const erased = await outcome(db.compactRange(drop)).finally(resumed.open);
       assert.match(erased, /^(ok|THEMIS_ERASURE_INCOMPLETE)$/);
       await written;
-      const large = (await db.stat('upload'))?.large;
-      assert.is(large?.present, large?.fragments ?? -1);
+      await until('the last copy, which a write does not wait for', async () => {
+        const large = (await db.stat('upload'))?.large;
+        return large?.present === (large?.fragments ?? -1);
+      });
       const value = await db.get<string, Buffer>('upload', asBytes);
       assert.ok(value?.equals(Buffer.concat([part, part.subarray(0, KiB)])));
     },

@@ -19,7 +19,6 @@ import {
   type NodeMembership,
   packetIdOf,
   type SlotMap,
-  type Topology,
 } from '../../protocols/metadata/index.js';
 import type { TransactionPeer } from '../../protocols/transaction/index.js';
 import {
@@ -86,7 +85,7 @@ export interface ClusterNodeDeps {
   /** Fragments of large values at the other nodes of the cluster. */
   readonly others: () => readonly FragmentNode[];
   /** The node's copy of the directory. Absent: one zone, and the default number of replicas. */
-  readonly topology?: (() => Pick<Topology, 'nodes' | 'replicasWanted'>) | undefined;
+  readonly topology?: (() => NodeMembership) | undefined;
   /** Space that the log holds back for a full disk. Default limits.nodeReserveBytes. */
   readonly reserveBytes?: number | undefined;
   /** Absent: the disks of other nodes count as having room. */

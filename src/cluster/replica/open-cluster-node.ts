@@ -2,6 +2,8 @@
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
 import {
+  clusterLevel,
+  featureLevel,
   type NodeMembership,
   type NodeStart,
   replicasWantedIn,
@@ -284,7 +286,14 @@ async function openValues(
   const zones = () => new Map(topology?.().nodes.map((record) => [record.node, record.zone]));
   const replicas = () => replicasWantedIn(topology?.() ?? {});
   const compresses = () => options.compression;
-  const cluster = { clusterId, node, nodes, zones, replicas, compresses };
+  const addsThirdCopies = (): boolean => {
+    const known = topology?.() ?? membership;
+    // An embedded cluster has one release.
+    return (
+      !options.readOnly && (known.replicas !== undefined || clusterLevel(known) >= featureLevel)
+    );
+  };
+  const cluster = { clusterId, node, nodes, zones, replicas, addsThirdCopies, compresses };
   const bytesMax = (): number => {
     // A node can leave only without fragments, and repair moves no replaced value.
     if (topology?.().nodes.some(({ state }) => state === 'DRAINING')) return 0;

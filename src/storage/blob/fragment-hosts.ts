@@ -84,7 +84,7 @@ export interface FragmentHosts {
   /** Absent for nodes, whose states the cluster reports. */
   readonly health?: PlaceFacts;
   /** The parity that `locate` reports, if above the manifest's; repair adds the rest. */
-  parityOf?(code: ValueCode): number;
+  parityOf?(code: ValueCode, key?: Uint8Array): number;
   /** Reads indexes only. Results are in the order of the values. */
   locate(values: readonly CatalogValue[]): Promise<readonly LocatedValue[]>;
   /** The error for a stripe that has more fragments than there are places. */

@@ -168,12 +168,12 @@ export class ShardRepair {
   }
 
   /** Records that a value with this code is being written. */
-  writes(code: ValueCode): void {
-    this.#writtenParity[0] = Math.min(this.#writtenParity[0], this.#parityOf(code));
+  writes(code: ValueCode, key?: Uint8Array): void {
+    this.#writtenParity[0] = Math.min(this.#writtenParity[0], this.#parityOf(code, key));
   }
 
-  #parityOf(code: ValueCode): number {
-    return this.#deps.places.parityOf?.(code) ?? code.parity;
+  #parityOf(code: ValueCode, key?: Uint8Array): number {
+    return this.#deps.places.parityOf?.(code, key) ?? code.parity;
   }
 
   get report(): ShardHealthReport {
@@ -329,11 +329,11 @@ export class ShardRepair {
         const values = this.decode(entries);
         counts.scanned += entries.length;
         counts.unreadable += entries.length - values.length;
-        for (const { manifest } of values) {
+        for (const { manifest, key } of values) {
           unseen.delete(manifest.blob);
           counts.bytes += deviceBytes(manifest);
           counts.widthMax = Math.max(counts.widthMax, manifest.data + manifest.parity);
-          counts.parityMin = Math.min(counts.parityMin, this.#parityOf(manifest));
+          counts.parityMin = Math.min(counts.parityMin, this.#parityOf(manifest, key));
         }
         if (!(await pass.step(() => this.#inspect(values, placement)))) isWhole = false;
       }

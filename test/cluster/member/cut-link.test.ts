@@ -58,7 +58,8 @@ test('fragments pass through the third node while two nodes do not reach each ot
     const value = Buffer.alloc(5 * MiB, 'frames');
     const keys = Array.from({ length: 4 }, (_, at) => Buffer.from(`film ${at}`));
     for (const key of keys) await store.put(key, value);
-    assert.ok(must(follower.process.observer.report().fragments, 'it reports them') > 0);
+    // A put does not wait for the third copy.
+    await world.until(() => follower.process.observer.report().fragments === 2 * keys.length);
     for (const key of keys) {
       const { large } = must(await store.stat(key), 'it was written');
       assert.is(large?.present, large?.fragments);

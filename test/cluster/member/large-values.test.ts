@@ -59,8 +59,9 @@ test('a value that a lone node took outlives that node after others have joined'
     await world.until(
       () => third?.status().groups.every(({ voters }) => voters.length === 3) === true,
     );
-    // Three stripes of two fragments.
-    while ((await client.stat(key))?.large?.present !== 6) await new Promise(setImmediate);
+    const fragments = (node: unknown) => (node as NodeProcess).observer.report().fragments;
+    // Each node gets a copy of the three stripes.
+    await world.until(() => [...world.running.values()].every((node) => fragments(node) === 3));
     await client.close();
     await world.stop(1);
     const later = await clientOf(world);
@@ -71,12 +72,15 @@ test('a value that a lone node took outlives that node after others have joined'
   }
 });
 
+/** Two copies leave a third node that can take over those of a failed device. */
+const engine = { computeThreads: 1, segmentBytes: 32 * MiB, redundancy: 'MIRROR:2' } as const;
+
 const losses: Record<string, (world: NodeWorld, node: number) => Promise<unknown>> = {
   'restarts without them before it is missed': async (world, node) => {
     await world.stop(node);
     rmSync(join(world.folder(node), 'device-0'), { recursive: true });
     rmSync(join(world.folder(node), 'devices'));
-    await world.startAll([node], { shards: 1 });
+    await world.startAll([node], { shards: 1, engine });
   },
   'loses its device while it runs': async (world, node) => {
     rmSync(join(world.folder(node), 'device-0'), { recursive: true });
@@ -91,7 +95,7 @@ for (const [name, lose] of Object.entries(losses)) {
     test(`fragments are rebuilt when a ${role} ${name}`, async () => {
       const world = new NodeWorld(3);
       try {
-        const [first] = await world.startAll([1, 2, 3], { shards: 1 });
+        const [first] = await world.startAll([1, 2, 3], { shards: 1, engine });
         const client = await clientOf(world);
         const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film ${at}`));
         for (const key of keys) await client.put(key, value.subarray(0, 2 * MiB));
@@ -129,7 +133,7 @@ test('a scrub finds that volumes were deleted, and their fragments are rebuilt',
     for (const name of readdirSync(volumes)) rmSync(join(volumes, name));
     await scrub();
     for (const key of keys) {
-      await until('the repair', async () => (await client.stat(key))?.large?.present === 2);
+      await until('the repair', async () => (await client.stat(key))?.large?.present === 3);
     }
     await client.close();
     await world.stop(2);

@@ -14,7 +14,8 @@ import type { SimMachine } from './sim-machine.js';
 const keys = Array.from({ length: 18 }, (_, at) => `film ${at}`);
 const filmOf = (key: string) => Buffer.alloc(MiB + 1, key);
 const asBytes = { valueEncoding: 'buffer' } as const;
-/** Three nodes write 1 + 1. */
+/** Two copies leave three nodes a choice of places. */
+const engine = { compression: false, redundancy: 'MIRROR:2' } as const;
 const code = { data: 1 };
 const fragments = 2 * keys.length;
 
@@ -31,7 +32,7 @@ function withFilms(
       assert.ok(value?.equals(filmOf(key)), key);
     }
   };
-  return DirectedCluster.with(1, written, { compression: false }, { layout });
+  return DirectedCluster.with(1, written, engine, { layout });
 }
 
 /** Waits for a pause of the moves. A survey of every shard must then move nothing. */

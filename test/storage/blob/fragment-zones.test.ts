@@ -39,7 +39,7 @@ test('a put has the best spread, also when a node refuses its fragment', () => {
     const { data, parity } = codeOf(layout);
     const willing = [...layout].filter((_, node) => node !== refusing);
     const stored = put(layout, blob, refusing).map((node) => layout[node]);
-    assert.is(lossesOf(stored), leastLosses(willing, data + parity));
+    assert.is(lossesOf(stored), leastLosses(willing, Math.min(data + parity, willing.length)));
   });
   fc.assert(property, { numRuns: 300 });
 });

@@ -43,9 +43,18 @@ export function tooWideFor(nodes: number, options: Redundancies): string[] {
   });
 }
 
-/** Nodes that a whole value should be able to lose: as many as a shard, if there is room. */
-export function leastParity(nodes: number, replicas: number): number {
-  return Math.max(1, Math.min(nodes - 1, minorityOf(replicas)));
+/**
+ * The parity to which repair raises a value with one data fragment, by copies. By default it gets
+ * three copies, like a small value. With an `option` it survives as many lost nodes as a shard.
+ */
+export function parityOfCopies(
+  nodes: number,
+  replicas: number,
+  option: RedundancyOption | undefined,
+): number {
+  if (option?.mode === 'NONE') return 0;
+  const parity = option === undefined ? limits.replicasDefault - 1 : minorityOf(replicas);
+  return Math.max(1, Math.min(nodes - 1, parity));
 }
 
 function minorityOf(count: number): number {
@@ -54,8 +63,8 @@ function minorityOf(count: number): number {
 
 /**
  * The erasure code for a cluster. It tolerates as many lost nodes as the log does, at least one,
- * and accepts writes while that many are unreachable. Each fragment is on another node: 1+1 for
- * three nodes, 2+2 for five.
+ * and accepts writes while that many are unreachable. Each fragment is on another node: 2+1 for
+ * four nodes, 2+2 for five. Three nodes have 1+2, since each of them has all small values, too.
  *
  * With five `replicas`, an acknowledged value must survive the loss of two nodes even if two others
  * were away during its write. That takes two spare fragments, and so 1+2 for five nodes.
@@ -72,7 +81,8 @@ export function codeOfCluster(
   if (option !== undefined) return durableCode(codeOfRedundancy(option));
   // A lone node writes one fragment; repair makes the second when another node has joined.
   if (nodes < 2) return { data: 1, parity: 1, spare: 0 };
-  const parity = Math.max(leastParity(nodes, replicas), minorityOf(nodes));
+  // While every node has every shard, a value survives the loss of any two.
+  const parity = nodes <= replicas ? Math.min(nodes - 1, 2) : minorityOf(nodes);
   const spare = Math.max(1, minorityOf(Math.min(nodes, replicas)));
   const room = zoneSizes.reduce((sum, size) => sum + Math.min(size, parity), 0);
   const width = zoneSizes.length < 3 ? nodes - 1 : Math.min(nodes - 1, room);

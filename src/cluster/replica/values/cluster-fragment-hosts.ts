@@ -35,8 +35,8 @@ export interface ClusterFragmentHostsDeps extends GatheringDeps {
   /** Whether the shard owns a key. During a split, two shards name the same values. */
   readonly owns: (key: Uint8Array) => boolean;
   readonly isReadOnly: boolean;
-  /** Nodes that a value should be able to lose; 0 where the cluster's redundancy is NONE. */
-  readonly parityWanted: () => number;
+  /** See `parityOfCopies`. Without a key: for keys that have no redundancy of their own. */
+  readonly parityWanted: (key?: Uint8Array) => number;
 }
 
 export class ClusterFragmentHosts implements FragmentHosts {
@@ -83,8 +83,8 @@ export class ClusterFragmentHosts implements FragmentHosts {
   }
 
   /** Copies raise the parity only where one fragment holds a whole stripe. */
-  parityOf({ data, parity }: ValueCode): number {
-    return data === 1 ? Math.max(parity, this.#deps.parityWanted()) : parity;
+  parityOf({ data, parity }: ValueCode, key?: Uint8Array): number {
+    return data === 1 ? Math.max(parity, this.#deps.parityWanted(key)) : parity;
   }
 
   get reachable(): number[] {
@@ -141,7 +141,7 @@ export class ClusterFragmentHosts implements FragmentHosts {
       };
       const own = must(holders[at], 'holders of each value');
       const stored = new ValueOnNodes(term, manifest, own, zones);
-      const parity = this.parityOf(manifest);
+      const parity = this.parityOf(manifest, key);
       return parity > manifest.parity ? new WithExtraCopies(stored, parity, this.slab) : stored;
     });
   }

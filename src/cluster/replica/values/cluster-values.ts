@@ -50,7 +50,7 @@ import type { Backend } from '../../../store/core/index.js';
 import {
   codeOfBegun,
   codeOfCluster,
-  leastParity,
+  parityOfCopies,
   type Redundancies,
   redundancyOfKey,
 } from './cluster-code.js';
@@ -73,11 +73,15 @@ export interface ClusterValuesDeps {
   readonly zones: () => ReadonlyMap<number, string>;
   /** The replicas of each shard that the directory wants. */
   readonly replicas: () => number;
+  /** False until the ratchet has moved: a leader of the previous release deletes third copies. */
+  readonly addsThirdCopies: () => boolean;
   /** Whether to compress a new value. */
   readonly compresses: () => boolean;
   /** See replacedBytesMax. */
   readonly replacedBytesMax: () => number;
 }
+
+const twoCopies = { mode: 'MIRROR', copies: 2 } as const;
 
 /** A value that a shard has dropped while this node led it. */
 export interface ReplacedValue extends SizedValue {
@@ -308,11 +312,13 @@ export class ClusterValues implements ValueService, ServedValues {
   }
 
   places(fence: RepairFence, owns: (key: Uint8Array) => boolean): ClusterFragmentHosts {
-    const { backend, nodes, zones, replicas, options } = this.#deps;
+    const { backend, nodes, zones, replicas, addsThirdCopies, options } = this.#deps;
     const { kernel } = backend.kernel;
     const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
-    const wantsParity = options.redundancy?.mode !== 'NONE';
-    const parityWanted = () => (wantsParity ? leastParity(nodes().length, replicas()) : 0);
+    const parityWanted = (key?: Uint8Array) => {
+      const option = redundancyOfKey(options, key) ?? (addsThirdCopies() ? undefined : twoCopies);
+      return parityOfCopies(nodes().length, replicas(), option);
+    };
     return new ClusterFragmentHosts({ ...this.#gathering, ...own, owns, parityWanted });
   }
 

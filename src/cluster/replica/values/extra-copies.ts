@@ -1,6 +1,6 @@
 /**
  * Presents a value with one data fragment to repair with more parity than it was written with: 1+0
- * of a lone node as 1+1, and 1+1 as 1+2 once the cluster has five replicas. Each extra fragment is
+ * of a lone node as 1+1, and 1+1 as 1+2 once the cluster has three nodes. Each extra fragment is
  * a copy of fragment 0 on another node. A real parity fragment is impossible, because the manifest
  * is immutable and has no digest for it. Every release reads a fragment from any node that has it.
  */

@@ -59,7 +59,7 @@ export class ShardValues implements StoreBlobs {
     const own = isStable ? value : Uint8Array.from(value);
     const staged = this.#deps.values.stage([own], undefined, key).then((manifest) => {
       this.#inUse = true;
-      this.upkeep.repair?.writes(decodeManifest(this.#deps.kernel, manifest));
+      this.upkeep.repair?.writes(decodeManifest(this.#deps.kernel, manifest), key);
       return { blob: blobOf(manifest), manifest };
     });
     return orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
@@ -85,7 +85,7 @@ export class ShardValues implements StoreBlobs {
       if (operation.type !== 'blob') continue;
       const manifest = decodeManifest(this.#deps.kernel, operation.value);
       if (!this.#deps.values.isKept(manifest.blob)) throw notKept(manifest.blob);
-      this.upkeep.repair?.writes(manifest);
+      this.upkeep.repair?.writes(manifest, operation.key);
       this.#inUse = true;
     }
   }

@@ -123,7 +123,7 @@ export const disasterScenarios: readonly ChaosScenario[] = [
     name: 'majority-lost',
     summary: 'two of three nodes are lost with their folders; themis cluster recover goes on',
     round: loseMajority,
-    // Watches have to start over after a recovery, and one node has too few fragments.
+    // Watches have to start over after a recovery, and the survivor may lack new fragments.
     without: ['watch', 'overwrites', 'shapes'],
     roundsMax: 1,
   },

@@ -270,7 +270,8 @@ test("another shard's state is rebuilt, and its snapshots are refused", async ()
 
 test('a node whose device is gone gets a new one, and its fragments back', async () => {
   const disk = newDisk();
-  const first = await openOnDisk(disk, clusterOptions());
+  const options = clusterOptions({ redundancy: 'MIRROR:2' });
+  const first = await openOnDisk(disk, options);
   const keys = ['a', 'b', 'c'].map(bytes);
   for (const key of keys) await first.put(key, Buffer.alloc(2 * MiB, key));
   await first.close();
@@ -279,7 +280,7 @@ test('a node whose device is gone gets a new one, and its fragments back', async
     .find((path) => disk.fileSystem.stat(path) !== null);
   assert.ok(holder);
   disk.fileSystem.removeTree(holder);
-  const store = await openOnDisk(disk, clusterOptions());
+  const store = await openOnDisk(disk, options);
   const states = store.cluster.nodes
     .flatMap((node) => node?.largeValues.fragments.opened?.devices ?? [])
     .filter(({ role }) => role === 'active');
@@ -289,7 +290,7 @@ test('a node whose device is gone gets a new one, and its fragments back', async
   await store.close();
   disk.fileSystem.removeTree(holder);
   disk.fileSystem.makeDirectory(holder);
-  const unmounted = await openOnDisk(disk, clusterOptions());
+  const unmounted = await openOnDisk(disk, options);
   assert.match(unmounted.health().findings.join(), 'stores no large values');
   // The first attempt may choose the node without a device.
   await unmounted.blobs.repair({ kind: 'survey' }, () => undefined);

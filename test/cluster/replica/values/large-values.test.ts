@@ -102,11 +102,11 @@ test('fragments of a value that was replaced are deleted, beyond their budget', 
     return devices.reduce((sum, device) => sum + device.fragments, 0);
   };
   await store.put(key, randomValue(3, 9 * MiB));
-  assert.is(fragments(), 6, 'three stripes, twice');
+  assert.is(fragments(), 9, 'three stripes, at each node');
   const value = randomValue(4, 2 * MiB);
   await store.put(key, value);
   assert.ok(value.equals(must(store.getSync(key), 'it was written')));
-  while (fragments() > 2) await new Promise((resolve) => setImmediate(resolve));
+  while (fragments() > 3) await new Promise((resolve) => setImmediate(resolve));
   await store.delete(key);
   while (fragments() > 0) await new Promise((resolve) => setImmediate(resolve));
   await store.close();

@@ -45,7 +45,7 @@ async function lose(store: ClusterStore, name: Uint8Array, nodes: readonly numbe
   const { blob, stripes } = must(large, 'it is large');
   for (const node of nodes) {
     const { fragments } = must(store.cluster.nodes[node - 1], 'it runs').largeValues;
-    await fragments.remove([{ blob, stripes, width: 2 }]);
+    await fragments.remove([{ blob, stripes, width: 3 }]);
   }
 }
 
@@ -96,7 +96,7 @@ for (const way of ['in its process', 'through its nodes']) {
 }
 
 test('a long value is verified in steps, at the next leader as well', async () => {
-  const store = await openOnDisk(newDisk(), clusterOptions());
+  const store = await openOnDisk(newDisk(), clusterOptions({ redundancy: 'MIRROR:2' }));
   const stripes = limits.verifiedStripesMax + 1;
   await store.put(key, Buffer.alloc(stripes * 4 * MiB, 'frames'));
   const leader = must(store.cluster.leaderOf(1), 'it leads').node;

@@ -62,13 +62,30 @@ async function survey(store: ClusterStore): Promise<void> {
 }
 
 test('fragments of a lost node are made anew on the others', async () => {
-  const store = await openOnDisk(newDisk(), clusterOptions());
+  const store = await openOnDisk(newDisk(), clusterOptions({ redundancy: 'MIRROR:2' }));
   await store.put(key, value);
   const lost = store.cluster.leaderOf(1)?.node.self.node === 1 ? 2 : 1;
   await store.cluster.stopNode(lost);
   await until(() => isWhole(store));
   assert.ok(value.equals(must(await store.get(key), 'two nodes have all of it')));
   await store.close();
+});
+
+test('a value with two copies gets a third, unless two are asked for', async () => {
+  const disk = newDisk();
+  for (const [options, stored] of [
+    [{ redundancy: 'MIRROR:2' }, 6],
+    [{ redundancyByPrefix: { '{k}': 'MIRROR:2' } }, 6],
+    [{}, 9],
+  ] as const) {
+    const store = await openOnDisk(disk, clusterOptions(options));
+    if ('redundancy' in options) await store.put(key, value);
+    const total = () => counts(store).reduce((sum, count) => sum + count);
+    await until(() => total() >= stored);
+    await survey(store);
+    assert.equal([total(), store.health().verdict], [stored, 'healthy']);
+    await store.close();
+  }
 });
 
 test('a damaged fragment is found and made anew', async () => {
@@ -89,7 +106,7 @@ test('a damaged fragment is found and made anew', async () => {
   }
   assert.is(
     counts(store).reduce((sum, count) => sum + count, 0),
-    5,
+    8,
   );
   await survey(store);
   assert.is(await isWhole(store), true);
@@ -126,7 +143,7 @@ test('a value that is lost is told, and keeps no other from being made whole', a
     for (const one of at === 0 ? [lost, key] : [lost]) {
       const { large } = must(await store.stat(one), 'it is there');
       const { blob, stripes } = must(large, 'it is large');
-      await fragments?.remove([{ blob, stripes, width: 2 }]);
+      await fragments?.remove([{ blob, stripes, width: 3 }]);
     }
   }
   await survey(store);
@@ -166,6 +183,7 @@ test('fragments that no write names are deleted after their time and budget', as
   const disk = newDisk();
   const store = await openOnDisk(disk, clusterOptions(), disk.fileSystem, false, () => clock);
   await store.put(key, value);
+  await until(() => isWhole(store));
   const before = counts(store);
   const [first] = store.cluster.nodes;
   await first?.largeValues.values.stage([value]);
@@ -178,7 +196,7 @@ test('fragments that no write names are deleted after their time and budget', as
   };
   assert.is(await collect(), 0, 'a write may name them yet');
   laterMs = limits.unnamedValueMs + 1;
-  assert.is(await collect(2 * value.length), 0, 'the history may name them');
+  assert.is(await collect(3 * value.length), 0, 'the history may name them');
   assert.ok((await collect()) > 0);
   assert.equal(counts(store), before);
   assert.ok(value.equals(must(await store.get(key), 'it has a name')));
