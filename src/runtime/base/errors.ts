@@ -122,8 +122,8 @@ const registry = {
   THEMIS_UNAUTHENTICATED: { retryable: false, status: 'UNAUTHENTICATED' }, // A certificate or its CA is expired, revoked or not trusted, or names no identity of this cluster.
   THEMIS_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // No quorum of a group can be reached; nothing was done.
   THEMIS_UNIQUE_CONFLICT: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another record has these fields of a unique index; nothing was written.
-  THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.
   THEMIS_UPGRADE_NEEDED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A node, or the process that has the store open, runs an earlier Themis; the message names the step.
+  THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.
   THEMIS_VALUE_NOT_INTEGER: { retryable: false, status: 'FAILED_PRECONDITION' }, // The key of an increment has a value that is no integer in decimal digits; nothing was written.
   THEMIS_VALUE_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value longer than valueBytesMax.
   THEMIS_VERSIONS_EXHAUSTED: { retryable: false, status: 'OUT_OF_RANGE' }, // After very many restores in a row, no versions are left above those of the source.
