@@ -175,6 +175,12 @@ export class OwnCluster {
     return this.#operator;
   }
 
+  /** A recovery makes a new cluster, which the connected client refuses. */
+  reconnectOperator(): Promise<Themis> {
+    this.#operator = null;
+    return this.operator();
+  }
+
   /** Polls until the groups satisfy the condition, and resolves with them. */
   async until(
     what: string,

@@ -1,6 +1,8 @@
 /** Scenarios in which a majority is unreachable or lost, or a store is restored. */
+
 import { machineMs, nodeClock } from '../../../runtime/io/index.js';
 import { clientHosts } from '../rig/clients.js';
+import { recordedKeys } from '../workloads/recorded-keys.js';
 import { findInCopy, type WriteEntry } from '../workloads/writes.js';
 import { killed, killNode } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
@@ -36,6 +38,8 @@ async function loseMajority(stage: Stage): Promise<void> {
     await cluster.end([survivor], 'SIGKILL');
     await site.command('cluster', 'recover', cluster.folderOf(survivor), '--yes');
     await cluster.start([survivor]);
+    const [{ place }, db] = [stage.deps, await cluster.reconnectOperator()];
+    Object.assign(place, { db, keys: recordedKeys(db.sublevel(place.name), place.history) });
     await clients.startAll();
     await clients.work();
     await clients.writesGoOn();
