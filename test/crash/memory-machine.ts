@@ -6,7 +6,7 @@ import { assert, bufferOf, isThemisError, KiB } from '../../src/runtime/base/ind
 import { type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.js';
 import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
 import { loadKernel } from '../../src/runtime/kernel/index.js';
-import { BlobReference, type StoredValue } from '../../src/storage/state/index.js';
+import { BlobReference, type StoredValue, userRange } from '../../src/storage/state/index.js';
 import {
   createMemoryBackend,
   type MemoryBackend,
@@ -114,7 +114,7 @@ export async function openOn(
 /** Everything that a scan finds; a single read must find the same. */
 export async function contentsOf(store: PlainStore): Promise<Contents> {
   const found = new Map<string, string>();
-  const cursor = store.iterate({});
+  const cursor = store.iterate(userRange({}));
   for (;;) {
     const entries = await cursor.nextv(100);
     if (entries.length === 0) break;

@@ -6,6 +6,7 @@
  */
 import { assert, isThemisError, type ThemisError } from '../../src/runtime/base/index.js';
 import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
+import { userRange } from '../../src/storage/state/index.js';
 import type { PlainStore } from '../../src/store/core/plain-store.js';
 import {
   bytesOf,
@@ -177,7 +178,7 @@ export class StoreWorkload {
 
   async #scan(version: number): Promise<Contents> {
     const { store, backend } = this.#store();
-    const cursor = store.iterate({}, version);
+    const cursor = store.iterate(userRange({}), version);
     const found = new Map<string, string>();
     try {
       for (;;) {

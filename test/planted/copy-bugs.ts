@@ -45,6 +45,14 @@ export const copyBugs: readonly PlantedBug[] = [
     expects: 'a store replaces only the backups of its own past',
   },
   {
+    name: 'a copy that was written to replaces the backup of its original',
+    file: 'src/store/backup/lineage.js',
+    find: 'known?.runs === undefined',
+    replace: 'true',
+    test: 'test/store/backup/copies-model.test.js',
+    expects: 'no copy of a plain store replaces a backup',
+  },
+  {
     name: 'a store that has lost keys replaces the backup that has them',
     file: 'src/store/backup/lineage.js',
     find: 'backup.loss !== store.loss',

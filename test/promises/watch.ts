@@ -314,9 +314,10 @@ export const watch: Topic = {
     const other = own(await openNew('plain'));
     const [range, since] = [{ gte: `{${a}}`, lte: `{${a}}` }, await other.watch().started()];
     await refused('THEMIS_POSITION_FOREIGN', own(db.watch({ ...range, since })).next());
-    const [part = ''] = (await db.watch(range).started()).split(',');
+    const version = await db.putVersioned(range.gte, 'before');
+    const untagged = (await db.watch(range).started()).replace(/,999999999:\d+/, '');
     await db.put(range.gte, 'v');
-    for (const since of [part, part.replace(/^.*:/, '')]) {
+    for (const since of [untagged, `${version}`]) {
       assert.equal(keysOf(await take(own(db.watch({ ...range, since })), 1)), [range.gte]);
     }
   },

@@ -17,7 +17,7 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Timers, within } from '../../runtime/io/index.js';
-import { floorOf, versionFloorKey } from '../../storage/state/index.js';
+import { Runs } from '../../storage/state/index.js';
 import type {
   BeforeSend,
   CommandOutcome,
@@ -190,7 +190,7 @@ export class CommandSender {
     if (command.kind === 'increment') return writtenSum(bytes);
     if (!hasResult) return { kind: 'written', result: 0 };
     try {
-      const floor = floorOf(await this.#leader.get(versionFloorKey));
+      const floor = (await Runs.read((key) => this.#leader.get(key))).floorAt(index);
       return { kind: 'written', result: shownVersion(this.#leader.group, floor + index) };
     } catch (error) {
       return versionLost(error);

@@ -22,7 +22,7 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { floorOf, versionFloorKey } from '../../storage/state/index.js';
+import { Runs } from '../../storage/state/index.js';
 import type {
   NodeCoordinator,
   ShardService,
@@ -126,10 +126,10 @@ export async function askedVersion(
   onVersion: OnVersion,
 ): Promise<ThemisError | null> {
   const asked =
-    point && Promise.all([receiptIndex(leader, name, point), leader.get(versionFloorKey)]);
-  const [index, record] = (await asked?.catch(harmless('the first error counts'))) ?? [];
-  if (!index) return versionLost(error);
-  onVersion(floorOf(record) + index);
+    point && Promise.all([receiptIndex(leader, name, point), Runs.read((key) => leader.get(key))]);
+  const [index, runs] = (await asked?.catch(harmless('the first error counts'))) ?? [];
+  if (!index || !runs) return versionLost(error);
+  onVersion(runs.floorAt(index) + index);
   return null;
 }
 

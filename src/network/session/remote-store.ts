@@ -5,10 +5,17 @@ import { featureLevel } from '../../protocols/metadata/index.js';
 import { ReportedSagas, silentSagaMeter } from '../../protocols/saga/index.js';
 import {
   isInOrderedSublevel,
+  nameOf,
   type Transactions,
   type UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
-import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import {
+  harmless,
+  isBytes,
+  isThemisError,
+  type KeyRange,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import {
@@ -24,6 +31,7 @@ import {
   type BlobReference,
   type EntryVisitor,
   isJoinQuery,
+  runsKey,
   type StateQuery,
   type StoreCursor,
 } from '../../storage/state/index.js';
@@ -140,6 +148,7 @@ export class RemoteStore implements PublicStore {
     const all = link.hasOneLog ? this.#watchesOf({}, storeId) : null;
     this.watches = {
       storeId,
+      runRecords: (range) => this.#runRecords(range),
       open: (range, since) => {
         // Only a store with one shard has a feed of all keys.
         const needsOneShard = since?.isOrdered === true && !isInOrderedSublevel(range);
@@ -330,6 +339,13 @@ export class RemoteStore implements PublicStore {
     return this.#link.ask((connection) => connection.changes(range));
   }
 
+  /** The owner knows the run of its open before its log has it. */
+  #runRecords(range: KeyRange): Promise<(string | null)[]> {
+    const bounds = Object.entries(range).filter(([, key]) => isBytes(key));
+    const names = bounds.map(([bound, key]) => [bound, nameOf(key)]);
+    return this.#ask('runRecords', Object.fromEntries(names));
+  }
+
   #watchesOf(range: KeyRange, storeId: string | null): Watches {
     const versionAt = async (snapshot?: number): Promise<number> => {
       if (snapshot === undefined) {
@@ -338,7 +354,12 @@ export class RemoteStore implements PublicStore {
       if (!this.#snapshots.has(snapshot)) throw positionInvalid('a closed snapshot');
       return (await this.#snapshot(snapshot).taken).at.version;
     };
-    const reads = { feed: () => this.changes(range), versionAt, records: this };
+    const get = async (key: Uint8Array): Promise<Uint8Array | undefined> => {
+      if (key !== runsKey) return this.get(key);
+      return Buffer.from((await this.#runRecords(range)).findLast(Boolean) ?? '', 'base64');
+    };
+    const records = { get, put: this.put.bind(this) };
+    const reads = { feed: () => this.changes(range), versionAt, records };
     const logs = logsOfOne({
       storeId,
       timers: nodeTimers(),

@@ -1,6 +1,7 @@
 /** Rare calls about a whole store. They share the method `ask`, and travel as JSON. */
 
 import { featureLevel } from '../../protocols/metadata/index.js';
+import { keyOf } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { checkEventQuery, type EventQuery } from '../../runtime/events/index.js';
 import { type FramePort, packageVersion } from '../../runtime/io/index.js';
@@ -84,6 +85,11 @@ export const questions = {
   metrics: (store) => store.metrics(),
   observe: (store, question: SloQuestion) => {
     return store.observe({ ...checkedQuestion(question), withCalls: question.withCalls === true });
+  },
+  /** The bounds of the range are Latin-1. */
+  runRecords: async ({ watches }, bounds: Record<string, string>) => {
+    const range = Object.entries(bounds).map(([name, key]) => [name, keyOf(key)]);
+    return (await watches.runRecords?.(Object.fromEntries(range))) ?? [];
   },
   takeSnapshot: (store) => store.takeSnapshot().then(() => null),
   erase: (store, _: Record<string, never>, { owner }) => {

@@ -81,6 +81,8 @@ export const batchBytesMax = 2 * MiB;
 export const batchRecordsMax = 8_192;
 /** A plain store's ballot rises by a random step of at most this, so that its copies differ. */
 export const ballotStepMax = 2 ** 20;
+/** Opens with writes that a store remembers. Their record fits the smallest segment. */
+export const runsMax = 2_048;
 /** Space reserved for recovering from a full disk. */
 export const ballastBytes = 16 * MiB;
 /** Least space that a node keeps in a file, for its next start and for its journals. */

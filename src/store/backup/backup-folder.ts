@@ -287,7 +287,8 @@ async function refuseOtherLineage(
   const what =
     relation === 'other loss' && lineage.loss !== null
       ? 'data that this store has lost, or that its restore left out'
-      : 'writes that this store lacks: it is an older copy, or was restored from an earlier point';
+      : 'writes that this store lacks: it is an older copy, was restored from an earlier point, ' +
+        `or has written in over ${limits.runsMax} opens since that backup`;
   const advice = 'Keep that backup, and back up into a new folder.';
   const message = `${folder} may have the last copy of ${what}. ${advice}`;
   throw new ThemisError('THEMIS_FOLDER_INVALID', message);

@@ -168,7 +168,9 @@ export class CopiedValues {
 }
 
 const positionPattern = String.raw`(null|\[((0|[1-9]\d*)(,(0|[1-9]\d*))*)?\])`;
-const storePattern = String.raw`\{"id":"[0-9a-f]+","position":${positionPattern}\}`;
+const recordPattern = '(null|"[A-Za-z0-9+/=]*")';
+const runsPattern = String.raw`(,"runs":\[(${recordPattern}(,${recordPattern})*)?\])?`;
+const storePattern = String.raw`\{"id":"[0-9a-f]+","position":${positionPattern}${runsPattern}\}`;
 /** A damaged line is ignored, like any other unknown one. */
 const lineageLine = new RegExp(
   String.raw`^\{"lineage":\{"stores":\[(${storePattern}(,${storePattern})*)?\],` +

@@ -3,16 +3,17 @@
  * left its ancestors, and the last loss of that data. A backup has the lineage of its source.
  *
  * A store may replace a backup only if the backup is one of its past states: the lineage of the
- * store has the backup's writer, at or after the backup's position, and both have the same loss.
+ * store has the backup's writer, at or after the backup's position and in the same runs (runs.ts),
+ * and both have the same loss.
  * Any other backup may have the last copy of a write.
  *
  * A copy has the lineage of its source under `lineageKey`, as JSON:
  *
- *   {"stores":[{"id":"3c1f...","position":[0,17,9]}],"loss":"5be2...","isComplete":true}
+ *   {"stores":[{"id":"3c1f...","position":[17],"runs":["AAB..."]}],"loss":null,"isComplete":true}
  */
 import { createHash } from 'node:crypto';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { eraOf, localKeysStart, logIndexesMax } from '../../storage/state/index.js';
+import { eraOf, localKeysStart, logIndexesMax, Runs } from '../../storage/state/index.js';
 
 export const lineageKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('lineage')]);
 
@@ -23,6 +24,8 @@ export interface StoreState {
   /** Hexadecimal. */
   readonly id: string;
   readonly position: LogPosition;
+  /** The record of runs for each group, in Base64. Absent if it was not recorded. */
+  readonly runs?: readonly (string | null)[] | undefined;
 }
 
 export interface Lineage {
@@ -35,6 +38,8 @@ export interface Lineage {
 }
 
 const storesMax = 64;
+/** A copy keeps so many runs of each ancestor, so that its record stays small. */
+const inheritedRunsMax = 256;
 
 /** Keeps the first state of each store, for the newest stores and the oldest one. */
 export function joinedStores(...lists: (readonly StoreState[])[]): StoreState[] {
@@ -86,14 +91,22 @@ export function lossId(causes: readonly (string | Uint8Array)[]): string {
 }
 
 export function lineageWrite(lineage: Lineage): TransactionOperation {
-  return { type: 'put', key: lineageKey, value: Buffer.from(JSON.stringify(lineage)) };
+  const newest = (text: string | null) =>
+    text && Buffer.from(runsIn(text).newest(inheritedRunsMax)).toString('base64');
+  const stores = lineage.stores.map((state) => ({ ...state, runs: state.runs?.map(newest) }));
+  const value = Buffer.from(JSON.stringify({ ...lineage, stores }));
+  return { type: 'put', key: lineageKey, value };
+}
+
+function runsIn(text: string | null | undefined): Runs {
+  return new Runs(Buffer.from(text ?? '', 'base64'));
 }
 
 /**
  * - `past`: the backup is a past state of the store.
  * - `unrelated`: the backup is of another store.
  * - `other loss`: only one of the two has had a loss.
- * - `ahead`: the backup's writer went on after the store's data left it, or is a later copy.
+ * - `ahead`: the backup's writer went on after the store's data left it, or is another copy.
  */
 export type BackupRelation = 'past' | 'unrelated' | 'other loss' | 'ahead';
 
@@ -108,8 +121,10 @@ export function relationOf(backup: Lineage, store: Lineage): BackupRelation {
   if (isNamed && !isRelated && !mayDescend) return 'unrelated';
   if (backup.loss !== store.loss) return 'other loss';
   if (!isNamed || writer.position === null) return 'past';
-  const isReached = writer.position.every(
-    (index, group) => index <= (known?.position?.[group] ?? -1),
-  );
+  const isReached = writer.position.every((index, group) => {
+    if (index > (known?.position?.[group] ?? -1)) return false;
+    const run = runsIn(writer.runs?.[group]).idAt(index);
+    return known?.runs === undefined || runsIn(known.runs[group]).has(run, index);
+  });
   return isReached ? 'past' : 'ahead';
 }

@@ -112,13 +112,15 @@ export async function readLineage(
   position: LogPosition,
   snapshot?: number,
 ): Promise<Lineage> {
-  const [record, floor, discards] = await Promise.all([
+  const [record, floor, discards, runs] = await Promise.all([
     unlessDamaged(store.get(lineageKey, snapshot)),
     unlessDamaged(store.get(versionFloorKey, snapshot)),
     unlessDamaged(readDiscards(store, snapshot)),
+    unlessDamaged(Promise.resolve(store.watches.runRecords?.({}))),
   ]);
   const id = store.watches.storeId;
-  return lineageOf(id === null ? null : { id, position }, { record, floor, discards });
+  const own = id === null ? null : { id, position, runs: runs ?? undefined };
+  return lineageOf(own, { record, floor, discards });
 }
 
 async function readPosition(store: CopiedStore, snapshot?: number): Promise<LogPosition> {

@@ -14,6 +14,7 @@ import { RateLimit } from '../../runtime/background/index.js';
 import {
   bufferOf,
   copyRepair,
+  harmless,
   isThemisError,
   must,
   ThemisError,
@@ -35,6 +36,7 @@ import {
   type KeyValueStore,
   LiveSnapshots,
   ReadCache,
+  Runs,
   rangeDamaged,
   StateControl,
   SwitchedStore,
@@ -104,6 +106,8 @@ interface Recovered extends StartedLogClient {
   readonly handle: KeyValueStore;
   /** The newest record that log or state had at the open. */
   readonly lastIndex: number;
+  /** Whether this open has created the store. */
+  readonly isNew: boolean;
 }
 
 /** Results of steps 3 to 6. */
@@ -165,7 +169,7 @@ export async function openStoreOn(
   try {
     checkReplicasObjective(options.slo, 1);
     const store = await assemble(opening, await serve(opening, await recover(opening)));
-    await store.watches.fixEra();
+    await store.watches.fixRuns();
     // Last, because only an open that returns reports the loss.
     if (!options.readOnly) removeLossNote(backend.fileSystem, options.location);
     return store;
@@ -211,7 +215,8 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const opened = await opener.handle();
   const handle = damagedRanges ? guardedStore(opened, damagedRanges) : opened;
   const lastIndex = Math.max(report.lastIndex, prepared.meta.appliedIndex);
-  return { log, report, setting, survey, prepared, verdict, earlierLosses, handle, lastIndex };
+  const found = { setting, survey, prepared, verdict, earlierLosses, handle, lastIndex, isNew };
+  return { log, report, ...found };
 }
 
 /**
@@ -471,6 +476,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   });
   opening.store = store;
   undo.add(() => store.measured.close());
+  if (!served.isNew && !options.readOnly) await beginRun(backend, store);
   // Not earlier: the state may fail meanwhile, and reports that to the store.
   await blobs.openIfUsed();
   watchDisk(opening, served, store, checkpoint);
@@ -485,6 +491,15 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   const cleanup = new IdleCleanup({ backend, log: wal, shards: () => [store.space] });
   undo.add(async () => cleanup.close());
   return store;
+}
+
+/** Any open may be that of a copy, so its writes form a new run: see docs/internals/RUNS.md. */
+async function beginRun({ clock, random }: Backend, store: PlainStore): Promise<void> {
+  const read = Runs.read((key) => store.getRecord(key));
+  const runs = await read.catch(harmless('a store whose keys are lost refuses writes'));
+  if (runs === undefined) return;
+  const id = Runs.nextId([runs], random.stream('run'));
+  store.committer.beginRun(runs.withRun(id, store.committedIndex + 1, clock.wallMs()).record);
 }
 
 async function settleDamage(

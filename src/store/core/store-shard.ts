@@ -21,15 +21,15 @@ import {
   BlobReference,
   type EntryVisitor,
   far,
-  floorOf,
   type HasExpired,
   isReserved,
   omittedValues,
   type PendingIndex,
+  Runs,
+  runsKey,
   type StateQuery,
   type StoreCursor,
   type VersionedReader,
-  versionFloorKey,
 } from '../../storage/state/index.js';
 import { WaitingCursor } from '../scans/index.js';
 import type { ValueWriter } from '../values/index.js';
@@ -81,7 +81,7 @@ export class StoreShard implements TransactionShard {
   readonly recorded: RecordedFor;
   #term: { readonly index: number; readonly sinceMs: number };
   #isOver = false;
-  #floor: { ballot: number; writes: number; floor: number } | null = null;
+  #known: { ballot: number; writes: number; runs: Runs } | null = null;
 
   constructor(store: ReadableStore, parts: StoreShardDeps, former?: StoreShard) {
     const { log, committer, reader, confirm, backend, metrics } = parts;
@@ -131,7 +131,7 @@ export class StoreShard implements TransactionShard {
 
   async term(): Promise<{ version: number; sinceMs: number }> {
     const { index, sinceMs } = this.#term;
-    return { version: index + (await this.#versionFloor()), sinceMs };
+    return { version: index + (await this.#runs()).floorAt(index), sinceMs };
   }
 
   #termFromNow() {
@@ -251,7 +251,7 @@ export class StoreShard implements TransactionShard {
     if (!(await state.tryToApply(this.#openedIndex))) throw this.#counted(noSpaceForState());
     if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
     const [index = 0] = await reader.newestVersions([key], hasExpired);
-    return index === 0 ? 0 : index + (await this.#versionFloor());
+    return index === 0 ? 0 : index + (await this.#runs()).floorAt(index);
   }
 
   /** `versionOf` from memory, or `far`. It ignores locks. */
@@ -260,28 +260,35 @@ export class StoreShard implements TransactionShard {
     if (state.appliedIndex < this.#openedIndex) return far;
     const index = reader.versionNear(key, log.proposedIndex, hasExpired);
     if (index === far || index === 0) return index;
-    const floor = this.floorNear();
+    const floor = this.floorNear(index);
     return floor === far ? far : index + floor;
   }
 
-  /** The version floor as it was last read; `far` once the ballot changes or the floor is written. */
-  floorNear(): number | typeof far {
-    const { log, committer } = this.#deps;
-    const known = this.#floor;
-    return known?.ballot === log.ballot && known.writes === committer.floorWrites
-      ? known.floor
-      : far;
+  /** The version floor of an entry, by default of the next one. */
+  floorNear(index = this.proposedVersion + 1): number | typeof far {
+    return this.#runsNear()?.floorAt(index) ?? far;
   }
 
-  async #versionFloor(): Promise<number> {
-    const known = this.floorNear();
-    if (known !== far) return known;
+  /** The runs as they were last read; null once the ballot changes or a floor is written. */
+  #runsNear(): Runs | null {
+    const { log, committer } = this.#deps;
+    const known = this.#known;
+    const isCurrent = known?.ballot === log.ballot && known.writes === committer.floorWrites;
+    return isCurrent ? known.runs : null;
+  }
+
+  async #runs(): Promise<Runs> {
+    const known = this.#runsNear();
+    if (known !== null) return known;
     const { reader, log, committer } = this.#deps;
     const [ballot, writes] = [log.ballot, committer.floorWrites];
-    const record = await reader.get(versionFloorKey, log.proposedIndex);
-    const floor = floorOf(isBytes(record) ? record : undefined);
-    this.#floor = { ballot, writes, floor };
-    return floor;
+    const runs = await Runs.read(async (key) => {
+      if (key === runsKey && committer.runsRecord !== undefined) return committer.runsRecord;
+      const record = await reader.get(key, log.proposedIndex);
+      return isBytes(record) ? record : undefined;
+    });
+    this.#known = { ballot, writes, runs };
+    return runs;
   }
 
   async hasChanged(range: KeyRange, version: number): Promise<boolean> {
@@ -359,10 +366,11 @@ export class StoreShard implements TransactionShard {
     operations: readonly TransactionOperation[],
     { onVersion, ...options }: WriteCheck,
   ): Promise<void> {
-    const floor = await this.#versionFloor();
+    const runs = await this.#runs();
     const check = (): void => {
       options.check();
-      onVersion?.(floor + this.proposedVersion + 1);
+      const index = this.proposedVersion + 1;
+      onVersion?.(runs.floorAt(index) + index);
     };
     return this.writeChecked(operations, { ...options, check });
   }

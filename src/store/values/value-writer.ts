@@ -17,6 +17,7 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../storage/blob/index.js';
+import { isVersionFloor } from '../../storage/state/index.js';
 import { type FencedStore, RestoreFences } from '../contract/index.js';
 import {
   checkKey,
@@ -169,7 +170,10 @@ export class ValueWriter {
   }
 
   #isLarge(operation: WriteOperation): boolean {
-    return operation.type === 'put' && operation.value.length > this.#deps.inlineBytesMax;
+    if (operation.type !== 'put' || operation.value.length <= this.#deps.inlineBytesMax)
+      return false;
+    // A shard reads its floors without the devices.
+    return !isVersionFloor(operation.key);
   }
 
   #writeLarge(

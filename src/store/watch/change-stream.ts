@@ -9,12 +9,8 @@
  *   4  split    a new shard gets its source only when its parent's log was read to the end. So the
  *               changes of a key keep their order, and the copies of the move stay hidden
  *
- * Sources and positions count log indexes. Two numbers of the store (version-floor.ts) give an
- * index its meaning:
- *
- *   version floor   is added to an index, which gives the version that users see
- *   era             changes when a recovery discards writes and reuses their indexes. A position is
- *                   valid only in its own era
+ * Sources and positions count log indexes. The runs of a log (runs.ts) turn an index into the
+ * version that users see, and tell whether a position is in the past of that log.
  *
  * Invariants: a group has at most one source; `position` covers exactly the commits that `next` has
  * returned.
@@ -24,10 +20,10 @@ import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/in
 import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transaction/index.js';
 import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
+import { Runs } from '../../storage/state/index.js';
 import type { SharedReader } from './shared-reader.js';
 import { type RawChange, type ShardCommit, Subscription } from './subscription.js';
 import {
-  checkEra,
   type GivenPosition,
   hashesText,
   indexesOf,
@@ -56,12 +52,10 @@ export interface ChangeStreamOptions {
   readonly logs: WatchedLogs;
   readonly isOpen: () => boolean;
   readonly readerOf: (shard: number) => SharedReader;
-  readonly readVersionFloor: (shard: number) => Promise<number>;
-  readonly readEra: (shard: number) => Promise<number>;
-  /** The era, if it cannot change while the store is open. */
-  readonly fixedEra: number | null;
-  /** Replaces the era in positions, if the log is a temporary copy that is deleted at the close. */
-  readonly scratchEra: number | null;
+  /** Reads the runs of a shard, with its present version floor. */
+  readonly readRuns: (shard: number) => Promise<Runs>;
+  /** By shard, where they cannot change while the store is open. */
+  readonly fixedRuns: ReadonlyMap<number, Runs>;
 }
 
 export type StreamStart =
@@ -109,8 +103,8 @@ export class ChangeStream {
   readonly #skipped = new SkippedChanges();
   /** Read before the first commit, because a restore may set it after the watch began. */
   #versionFloor: number | null = null;
-  /** Read before the first source is added. */
-  #era: number;
+  /** Those of the first shard, for shards without fixed runs. Read before a source is added. */
+  #runs = new Runs();
   #isClosed = false;
   /** Ends the wait of `next`. */
   #resume: (() => void) | null = null;
@@ -123,7 +117,6 @@ export class ChangeStream {
   constructor(options: ChangeStreamOptions, start: StreamStart) {
     this.#options = options;
     checkOrder(options);
-    this.#era = options.fixedEra ?? 0;
     if (start.kind === 'store') {
       this.#startAtStore(start.snapshot);
       return;
@@ -171,9 +164,13 @@ export class ChangeStream {
 
   #position(): string {
     if (this.#givenPosition !== null) return this.#givenPosition;
-    const { logs, scratchEra } = this.#options;
-    const versions = new Map(this.#sources.map((one) => [one.shard, one.subscription.takenUpTo]));
-    return positionOf(versions, logs.storeId, scratchEra ?? this.#era) + this.#skipped.text;
+    const versions = new Map<number, number>();
+    let run = 0;
+    for (const { shard, subscription } of this.#sources) {
+      versions.set(shard, subscription.takenUpTo);
+      run = Math.max(run, subscription.runs.idAt(subscription.takenUpTo));
+    }
+    return positionOf(versions, this.#options.logs.storeId, run) + this.#skipped.text;
   }
 
   /** Makes the transition that is due, if any. */
@@ -214,7 +211,7 @@ export class ChangeStream {
 
   /** Synchronous where it can be, so that `position` is defined when the constructor returns. */
   #startAtStore(snapshot: number | undefined): void {
-    const { logs, range, fixedEra } = this.#options;
+    const { logs, range, fixedRuns } = this.#options;
     const shown = (key: Uint8Array): void => {
       if (isInRange(nameOf(key), range)) this.#skipped.add(keyHashOf(key));
     };
@@ -223,21 +220,25 @@ export class ChangeStream {
       this.#addFirstSources(known);
       return unmatched;
     };
-    if (fixedEra === null) {
-      this.#ask(Promise.all([versions, this.#readEra()]).then(([known]) => startAt(known)));
+    if (!logs.shardsOf(range).every((shard) => fixedRuns.has(shard))) {
+      // Runs that are read later cover the versions.
+      const started = Promise.resolve(versions).then(async (known) => {
+        await this.#readRuns();
+        return startAt(known);
+      });
+      this.#ask(started);
     } else if (versions instanceof Promise) this.#ask(versions.then(startAt));
     else startAt(versions);
   }
 
   /** Asking the leaders also updates the slot map, which may be older than the position. */
   async #startAtPosition(given: GivenPosition): Promise<StreamState> {
-    const { logs, range, scratchEra } = this.#options;
-    const [first = 0] = logs.shardsOf(range);
-    // Reads the era before the floor, so that a recovery between the two reads ends the watch.
-    await this.#readEra();
-    const versionFloor = given.kind === 'own' ? 0 : await this.#readVersionFloor(first);
-    const versions = indexesOf(given, versionFloor);
-    checkEra(given, [this.#era, scratchEra ?? this.#era]);
+    const { logs, range } = this.#options;
+    await this.#readRuns();
+    const [first] = logs.shardsOf(range);
+    const versions = indexesOf(given, (shard) =>
+      shard === first ? this.#runs : this.#runsOf(shard),
+    );
     const newest = await this.#retried(() => {
       const asked = logs.shardsOf(range).map(async (shard) => {
         return [shard, await logs.newestOf(shard)] as const;
@@ -301,7 +302,7 @@ export class ChangeStream {
   #addSource(shard: number, after: number): void {
     assert(this.#sourceOf(shard) === undefined, 'a group has one source');
     const { range } = this.#options;
-    const subscription = new Subscription(range, { after, era: this.#era }, this.#wake);
+    const subscription = new Subscription(range, { after, runs: this.#runsOf(shard) }, this.#wake);
     this.#sources.push({ shard, subscription, reader: null });
   }
 
@@ -327,7 +328,8 @@ export class ChangeStream {
       const { shard, subscription } = sources[this.#rotation] as ShardSource;
       const commit = this.#skipped.takeFrom(subscription);
       if (commit === undefined) continue;
-      const version = (this.#versionFloor ?? 0) + shownVersion(shard, commit.version);
+      const floor = Math.max(this.#versionFloor ?? 0, subscription.runs.floorAt(commit.version));
+      const version = floor + shownVersion(shard, commit.version);
       return { version, changes: commit.changes, position: this.#position() };
     }
     for (const { subscription } of sources) {
@@ -373,14 +375,17 @@ export class ChangeStream {
 
   // Calls to the shards
 
-  async #readVersionFloor(shard: number): Promise<number> {
-    this.#versionFloor = await this.#retried(() => this.#options.readVersionFloor(shard));
-    return this.#versionFloor;
+  async #readVersionFloor(shard: number): Promise<void> {
+    this.#versionFloor = (await this.#retried(() => this.#options.readRuns(shard))).floorAt(0);
   }
 
-  async #readEra(): Promise<void> {
-    const { logs, range, readEra } = this.#options;
-    this.#era = await this.#retried(() => readEra(logs.shardsOf(range)[0] ?? 0));
+  async #readRuns(): Promise<void> {
+    const { logs, range, readRuns } = this.#options;
+    this.#runs = await this.#retried(() => readRuns(logs.shardsOf(range)[0] ?? 0));
+  }
+
+  #runsOf(shard: number): Runs {
+    return this.#options.fixedRuns.get(shard) ?? this.#runs;
   }
 
   #retried<T>(work: () => Promise<T>): Promise<T> {

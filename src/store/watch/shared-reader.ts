@@ -11,12 +11,13 @@
 import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.js';
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { type TimerHandle, throughOutages } from '../../runtime/io/index.js';
+import type { Runs } from '../../storage/state/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
 import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
 import { SpanIndex } from './span-index.js';
 import type { RawChange, Subscription } from './subscription.js';
-import { eraEnded } from './watch-position.js';
+import { notInPast } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 
 type PageCommits = readonly { version: number; changes: readonly LoggedChange[] }[];
@@ -28,7 +29,7 @@ interface ReaderMember {
 
 export interface SharedReaderDeps {
   readonly logs: WatchedLogs;
-  readonly readEra: () => Promise<number>;
+  readonly readRuns: () => Promise<Runs>;
   /** Called when the reader has no members left, and closes. */
   readonly ended: () => void;
 }
@@ -60,7 +61,8 @@ export class SharedReader {
   /** The highest target that the follower was woken for. */
   #target = 0;
   #numbers = 0;
-  #era = 0;
+  /** Null while no leader is followed. */
+  #runs: Runs | null = null;
   #mapVersion: number;
   #follower: ChangeFollower | null = null;
   #isCatchingUp = false;
@@ -79,8 +81,8 @@ export class SharedReader {
    * progress of the log wakes the subscription even without a change in its span.
    */
   wait(subscription: Subscription, target: number | null): void {
-    if (subscription.era < this.#era) {
-      this.#fail([subscription], eraEnded());
+    if (this.#runs !== null && !subscription.adopt(this.#runs)) {
+      this.#fail([subscription], notInPast('The position of the watch'));
       return;
     }
     this.#idle.delete(subscription);
@@ -154,18 +156,13 @@ export class SharedReader {
     return throughOutages(this.#deps.logs.timers, () => this.#isOpen, work);
   }
 
-  /**
-   * Opens the feed, and ends the watches of earlier eras: a recovery may have cut the log's end.
-   */
+  /** Opens the feed, and ends the watches that have read commits which its log lacks. */
   async #feed(): Promise<ChangeFeed> {
     const feed = await this.#deps.logs.feedOf(this.#shard);
-    const era = await this.#deps.readEra();
-    if (era <= this.#era) return feed;
-    this.#era = era;
-    this.#fail(
-      [...this.#members.keys()].filter((member) => member.era < era),
-      eraEnded(),
-    );
+    const runs = await this.#deps.readRuns();
+    this.#runs = runs;
+    const ahead = [...this.#members.keys()].filter((member) => !member.adopt(runs));
+    if (ahead.length > 0) this.#fail(ahead, notInPast('The position of the watch'));
     return feed;
   }
 
@@ -192,6 +189,7 @@ export class SharedReader {
       }
     } finally {
       this.#follower = null;
+      this.#runs = null;
       follower.close();
     }
   }

@@ -2,7 +2,7 @@
 
 import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.js';
 import { assert, type KeyRange } from '../../runtime/base/index.js';
-import type { BlobReference } from '../../storage/state/index.js';
+import type { BlobReference, Runs } from '../../storage/state/index.js';
 import type { FeedPosition } from './change-feed.js';
 
 /** Watches of the same key share the bytes. */
@@ -34,8 +34,8 @@ export class Subscription {
   readonly span: KeySpan;
   /** Called when a commit or a failure arrives while the watch waits. */
   readonly wake: () => void;
-  /** The era of the log that the versions refer to: see version-floor.ts. */
-  readonly era: number;
+  /** The runs of the log that the versions refer to. */
+  runs: Runs;
   readonly #excluded: readonly string[];
   #place: FeedPosition;
   /** The end of the log, while the subscription gets every page that is read there. */
@@ -46,13 +46,21 @@ export class Subscription {
   /** Thrown after the buffered commits. */
   failure: { readonly error: unknown } | null = null;
 
-  constructor(range: KeyRange, { after, era }: { after: number; era: number }, wake: () => void) {
-    this.era = era;
+  constructor(range: KeyRange, { after, runs }: { after: number; runs: Runs }, wake: () => void) {
+    this.runs = runs;
     this.span = spanOf(range);
     this.wake = wake;
     this.#place = { after, position: null };
     const open = [range.gte === undefined && range.gt, range.lte === undefined && range.lt];
     this.#excluded = open.flatMap((key) => (key ? [nameOf(key)] : []));
+  }
+
+  /** Continues in a log with these runs. False if that log lacks a commit that was read. */
+  adopt(runs: Runs): boolean {
+    const { after } = this;
+    if (runs !== this.runs && !runs.has(this.runs.idAt(after), after)) return false;
+    this.runs = runs;
+    return true;
   }
 
   get isLive(): boolean {

@@ -6,12 +6,13 @@
  *   "1:52,2:17"                  the same without a tag
  *   "52"                         the only shard of the range, without a tag
  *
- * The part 999999998 has the era (version-floor.ts), unless that is 0. Parts from 900000000 on have
- * the hashes of keys whose next change is skipped, because the starting snapshot had it. Tag, era
- * and hashes have the form of a shard.
+ * The part 999999998 has the id of the newest run that the versions reach (runs.ts), unless that is
+ * 0. Parts from 900000000 on have the hashes of keys whose next change is skipped, because the
+ * starting snapshot had it. Tag, run and hashes have the form of a shard.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../runtime/base/index.js';
+import type { Runs } from '../../storage/state/index.js';
 
 /** By the number of the shard. */
 export type Versions = ReadonlyMap<number, number>;
@@ -20,17 +21,17 @@ export type Versions = ReadonlyMap<number, number>;
 export const soleShard = 0;
 
 const tagShard = 999_999_999;
-const eraShard = 999_999_998;
+const runShard = 999_999_998;
 const firstHashShard = 900_000_000;
 const advice = 'Read the entries at a snapshot, and watch since that snapshot.';
 const versionPattern = /^[0-9]{1,16}$/;
 const partPattern = /^([0-9]{1,9}):([0-9]{1,16})$/;
 
 /** `storeId` is hexadecimal, or null where it is unknown. */
-export function positionOf(versions: Versions, storeId: string | null, era = 0): string {
+export function positionOf(versions: Versions, storeId: string | null, run = 0): string {
   const parts = Array.from(versions, ([shard, version]) => `${shard}:${version}`);
   if (storeId !== null) parts.push(`${tagShard}:${tagOf(storeId)}`);
-  if (era !== 0) parts.push(`${eraShard}:${era}`);
+  if (run !== 0) parts.push(`${runShard}:${run}`);
   return parts.join(',');
 }
 
@@ -50,7 +51,7 @@ export interface GivenPosition {
   readonly versions: Versions;
   /** The hashes of the keys whose next change is skipped. */
   readonly skippedKeys: readonly number[];
-  readonly era: number;
+  readonly run: number;
   /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: it names no store. */
   readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
 }
@@ -65,46 +66,47 @@ export function readPosition(position: string, storeId: string | null): GivenPos
     versions.set(Number(shard), Number(version));
   }
   const tag = versions.get(tagShard);
-  const era = versions.get(eraShard) ?? 0;
+  const run = versions.get(runShard) ?? 0;
   versions.delete(tagShard);
-  versions.delete(eraShard);
+  versions.delete(runShard);
   const hashed = [...versions].filter(([shard]) => shard >= firstHashShard);
   for (const [shard] of hashed) versions.delete(shard);
   if (versions.size === 0) return null;
-  const given = { text: position, versions, era, skippedKeys: hashed.map(([, hash]) => hash) };
+  const given = { text: position, versions, run, skippedKeys: hashed.map(([, hash]) => hash) };
   if (tag === undefined) return { ...given, kind: whole === position ? 'untagged' : 'version' };
   return { ...given, kind: storeId === null || tag === tagOf(storeId) ? 'own' : 'foreign' };
 }
 
 /**
- * The log indexes of a position in a store with this version floor. Throws THEMIS_POSITION_FOREIGN,
- * and THEMIS_REVISION_COMPACTED for one that may be from before a restore.
+ * The log indexes of a position. Throws THEMIS_POSITION_FOREIGN, and THEMIS_REVISION_COMPACTED for
+ * a position that may not be in the store's past.
  */
-export function indexesOf({ text, versions, kind }: GivenPosition, floor: number): Versions {
-  if (kind === 'own' || (floor === 0 && kind !== 'foreign')) return versions;
-  if (floor === 0) {
-    const message = `The position ${text} is of another store or cluster than this one. ${advice}`;
-    throw new ThemisError('THEMIS_POSITION_FOREIGN', message);
+export function indexesOf(given: GivenPosition, runsOf: (shard: number) => Runs): Versions {
+  const { text, versions, run, kind } = given;
+  const indexOf = (shard: number, version: number): number | null => {
+    const runs = runsOf(shard);
+    if (kind === 'version') return runs.indexOf(version);
+    const isRestored = runs.floorAt(0) > 0;
+    if (kind === 'foreign' && !isRestored) {
+      const what = `The position ${text} is of another store or cluster than this one.`;
+      throw new ThemisError('THEMIS_POSITION_FOREIGN', `${what} ${advice}`);
+    }
+    return (kind === 'own' || !isRestored) && runs.has(run, version) ? version : null;
+  };
+  const indexes = new Map<number, number>();
+  for (const [shard, version] of versions) {
+    const index = indexOf(shard, version);
+    if (index === null) throw notInPast(`The position ${text}`);
+    indexes.set(shard, index);
   }
-  if (kind === 'version' && Number(text) >= floor) {
-    return new Map(Array.from(versions, ([shard, version]) => [shard, version - floor]));
-  }
-  const message = `The store was restored, and has no changes since the position ${text}. ${advice}`;
-  throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
+  return indexes;
 }
 
-/** Throws THEMIS_REVISION_COMPACTED unless the position counts in a log of one of these eras. */
-export function checkEra({ text, kind, era }: GivenPosition, eras: readonly number[]): void {
-  // Other kinds have no era; `indexesOf` has checked them against the version floor.
-  if ((kind !== 'own' && era === 0) || eras.includes(era)) return;
+export function notInPast(position: string): ThemisError {
   const message =
-    `The position ${text} may name writes that the store does not have: it is from before a ` +
-    `recovery that discarded writes, or of another open with readOnly and replicas. ${advice}`;
-  throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
-}
-
-export function eraEnded(): ThemisError {
-  const message = `The store was recovered while the watch ran, and discarded writes. ${advice}`;
+    `${position} may name writes that the store does not have: the store was restored, ` +
+    'recovered or replaced by a copy, or the position is of another open with readOnly and ' +
+    `replicas. ${advice}`;
   return new ThemisError('THEMIS_REVISION_COMPACTED', message);
 }
 

@@ -1,7 +1,7 @@
 /** The watches of one store, before decoding. They share one reader of each shard's log. */
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import { harmless, type KeyRange } from '../../runtime/base/index.js';
-import { eraOf, floorOf, versionFloorKey } from '../../storage/state/index.js';
+import { Runs, runsKey } from '../../storage/state/index.js';
 import {
   ChangeStream,
   type ChangeStreamOptions,
@@ -42,6 +42,8 @@ export interface StoreWatches {
   readonly originalEnds?: readonly number[] | undefined;
   /** Throws THEMIS_CONFIG_INVALID, THEMIS_REVISION_COMPACTED and THEMIS_ACROSS_SHARDS. */
   open(range: KeyRange, since?: WatchSince): CommitStream;
+  /** By group, the records under `runsKey` of the range's shards, in Base64; null for others. */
+  runRecords?(range: KeyRange): Promise<(string | null)[]>;
   /** For a watch of another process, which reads the values itself. */
   keepReplacedValues?(): void;
 }
@@ -50,14 +52,14 @@ export interface StoreWatches {
 export class Watches implements StoreWatches {
   readonly logs: WatchedLogs;
   originalEnds: readonly number[] | undefined;
+  /** By shard; see `fixRuns`. */
+  readonly fixedRuns = new Map<number, Runs>();
   /** By group, while it has subscriptions. */
   readonly #readers = new Map<number, SharedReader>();
-  readonly #floorRecords = new Map<number, Promise<Uint8Array | undefined>>();
+  readonly #reads = new Map<number, Promise<Runs>>();
   readonly #store: WatchedStore;
   readonly #values: WatchedValues;
   readonly #isOpen: () => boolean;
-  #era: number | null = null;
-  #scratchEra: number | null = null;
   #isClosed = false;
 
   /** `isStoreOpen` is for an owner that cannot call `close`. */
@@ -73,13 +75,23 @@ export class Watches implements StoreWatches {
   }
 
   /**
-   * Reads the era once, in a store that cannot be recovered while it is open: its watches then have
-   * a position from their call on. With `scratchEra`, no other open accepts their positions.
+   * Reads the runs once, in a store that no other open can continue meanwhile: its watches then
+   * have a position from their call on.
    */
-  async fixEra(scratchEra: number | null = null): Promise<void> {
-    this.#scratchEra = scratchEra;
-    const [first = 0] = this.logs.shardsOf({});
-    this.#era = (await this.#eraOf(first).catch(harmless('each watch reads it again'))) ?? null;
+  async fixRuns(): Promise<void> {
+    const fix = async (shard: number) => this.fixedRuns.set(shard, await this.#readRuns(shard));
+    const onFailure = harmless('each watch reads them again');
+    await Promise.all(this.logs.shardsOf({}).map((shard) => fix(shard).catch(onFailure)));
+  }
+
+  async runRecords(range: KeyRange): Promise<(string | null)[]> {
+    const records: string[] = [];
+    const read = async (shard: number): Promise<void> => {
+      const record = (await this.#recordOf(shard, runsKey)) ?? new Uint8Array(0);
+      records[groupOf(shard)] = Buffer.from(record).toString('base64');
+    };
+    await Promise.all(this.logs.shardsOf(range).map(read));
+    return Array.from(records, (record) => record ?? null);
   }
 
   open(range: KeyRange, since: WatchSince = {}): CommitStream {
@@ -94,10 +106,8 @@ export class Watches implements StoreWatches {
       logs: this.logs,
       isOpen: this.#isOpen,
       readerOf: (shard) => this.#readerOf(shard),
-      readVersionFloor: (shard) => this.#floorRecordOf(shard).then(floorOf),
-      readEra: (shard) => this.#eraOf(shard),
-      fixedEra: this.#era,
-      scratchEra: this.#scratchEra,
+      readRuns: (shard) => this.#readRuns(shard),
+      fixedRuns: this.fixedRuns,
     };
     const stream = new ChangeStream(options, start);
     if (bytesMax === undefined) return stream;
@@ -127,29 +137,28 @@ export class Watches implements StoreWatches {
     let reader = this.#readers.get(group);
     if (reader === undefined) {
       const ended = () => this.#readers.delete(group);
-      reader = new SharedReader(
-        { logs: this.logs, readEra: () => this.#eraOf(shard), ended },
-        shard,
-      );
+      const readRuns = async () => this.fixedRuns.get(shard) ?? this.#readRuns(shard);
+      reader = new SharedReader({ logs: this.logs, readRuns, ended }, shard);
       this.#readers.set(group, reader);
     }
     return reader;
   }
 
-  async #eraOf(shard: number): Promise<number> {
-    return this.#era ?? eraOf(await this.#floorRecordOf(shard));
+  /** Watches that ask at the same time share one read. */
+  #readRuns(shard: number): Promise<Runs> {
+    let read = this.#reads.get(shard);
+    if (read === undefined) {
+      read = Runs.read((key) => this.#recordOf(shard, key)).finally(() =>
+        this.#reads.delete(shard),
+      );
+      this.#reads.set(shard, read);
+    }
+    return read;
   }
 
-  /** Watches that ask at the same time share one read. */
-  #floorRecordOf(shard: number): Promise<Uint8Array | undefined> {
-    let record = this.#floorRecords.get(shard);
-    if (record === undefined) {
-      record = this.logs
-        .record(shard, versionFloorKey)
-        .finally(() => this.#floorRecords.delete(shard));
-      this.#floorRecords.set(shard, record);
-    }
-    return record;
+  async #recordOf(shard: number, key: Uint8Array): Promise<Uint8Array | undefined> {
+    const fixed = key === runsKey ? this.fixedRuns.get(shard) : undefined;
+    return fixed?.record ?? this.logs.record(shard, key);
   }
 
   #given(position: string, range: KeyRange): GivenPosition {

@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
+import { Runs } from '../../../src/storage/state/index.js';
 import { indexesOf, positionOf, readPosition } from '../../../src/store/watch/watch-position.js';
 
 const [storeId, otherId] = ['000000001267'.padEnd(32, 'f'), 'f'.repeat(32)];
@@ -37,8 +38,11 @@ test('a position counts in its own store, and none from before a restore does', 
     ['1007', 1_000, [7]],
   ];
   for (const [position, floor, expected] of cases) {
+    const record = Buffer.alloc(24);
+    record.writeUInt32LE(floor);
+    const runs = new Runs(undefined, record);
     const read = () => [
-      ...indexesOf(must(readPosition(position, storeId), position), floor).values(),
+      ...indexesOf(must(readPosition(position, storeId), position), () => runs).values(),
     ];
     if (typeof expected === 'string')
       assert.throws(read, (error: unknown) => codeOf(error) === expected);

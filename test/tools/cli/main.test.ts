@@ -29,7 +29,7 @@ test('put, get, scan, delete and status, each in a process of its own', async ()
   assert.is(gone.err, 'themis: THEMIS_KEY_NOT_FOUND: there is no key "a"\n');
   const status = JSON.parse((await run('status --dir d -o json')).out);
   assert.is(status.health.isHealthy, true);
-  assert.is(status.status.committedIndex, 4);
+  assert.is(status.status.committedIndex, 7, 'four writes, and the runs of three reopens');
 });
 
 test('file, environment and flags reach a real run in their order', async () => {

@@ -29,6 +29,7 @@ import { createPins } from '../../../store/scans/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.js';
 import { initialManifest } from '../stopped/cluster-folder.js';
 import { type FoundCluster, findCluster } from '../stopped/survey.js';
+import { beginRuns } from './begin-runs.js';
 import { Cluster } from './cluster.js';
 import { ClusterStore } from './cluster-store.js';
 import { ClusterStart } from './start-cluster.js';
@@ -127,9 +128,9 @@ async function openAll(
   await store.whenServed();
   await whenSettled(cluster, backend.timers);
   if (!options.readOnly) await start.finishRecovery(store);
-  // A read-only copy logs entries that the real store lacks, so its watches get their own era.
-  await store.watches.fixEra(options.readOnly ? 1 + backend.random.stream('era').u32() : null);
-  store.watches.originalEnds = start.originalEnds;
+  await store.watches.fixRuns();
+  const ends = start.originalEnds;
+  if (manifest.state !== 'creating') await beginRuns(store.watches, ends, backend, options);
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;

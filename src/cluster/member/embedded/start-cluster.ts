@@ -78,8 +78,8 @@ interface StartAttempt {
 export class ClusterStart {
   /** A sentence for each node that has rejoined empty. */
   readonly rejoins: string[] = [];
-  /** In a read-only copy: the last log index of each group, before any election. */
-  originalEnds: number[] | undefined;
+  /** The last log index of each group, before any election. */
+  originalEnds: number[] = [];
   readonly #deps: ClusterStartDeps;
   readonly #changes = new Waiters();
   readonly #reserves: NodeReserves;
@@ -93,7 +93,7 @@ export class ClusterStart {
 
   /** Resolves when every group has a leader. The caller closes the cluster after a failure. */
   async run(): Promise<void> {
-    const { backend, cluster, options } = this.#deps;
+    const { backend, cluster } = this.#deps;
     const seen = this.#survey();
     await this.#reserves.releaseIfShort();
     const found = this.#orOldCopies(seen);
@@ -105,10 +105,8 @@ export class ClusterStart {
       first !== null && this.#canElect(first)
         ? { attempt: first, missing: found.missing, voters: nodes }
         : await this.#recover(found);
-    if (options.readOnly) {
-      const logs = { backend, nodes: openedOf(attempt.nodes) };
-      this.originalEnds = cluster.numbers.map((group) => compareLogs(logs, group)?.lastIndex ?? 0);
-    }
+    const logs = { backend, nodes: openedOf(attempt.nodes) };
+    this.originalEnds = cluster.numbers.map((group) => compareLogs(logs, group)?.lastIndex ?? 0);
     attempt.admitted.resolve();
     const lost = missing.filter(({ kind }) => kind === 'lost');
     const joining = await Promise.all(lost.map((node) => this.#rejoin(attempt, node)));

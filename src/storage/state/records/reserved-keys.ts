@@ -37,8 +37,13 @@ export const transactionKeysStart = reservedKey('transaction/');
 /** The keys of empty records, one for each time that a shard has discarded lost ranges. */
 export const discardKeys = { gte: reservedKey('unrecovered/'), lt: reservedKey('unrecovered0') };
 
+const versionKeysStart = reservedKey('version-');
+
 /** The key under which every shard has the floor of its versions: see version-floor.ts. */
 export const versionFloorKey = reservedKey('version-floor');
+
+/** The key under which every shard has the runs of its log: see runs.ts. */
+export const runsKey = reservedKey('version-runs');
 
 /** Prefix of the records in which each shard keeps its history for an archive. */
 export const historyKeysStart = reservedKey('write-history/');
@@ -113,8 +118,9 @@ export function isReserved(key: Uint8Array): boolean {
   return key[0] === 0xff && beginsWith(key, reservedKeysStart);
 }
 
+/** Whether the key is `versionFloorKey` or `runsKey`, whose records give the floors of versions. */
 export function isVersionFloor(key: Uint8Array): boolean {
-  return key.length === versionFloorKey.length && beginsWith(key, versionFloorKey);
+  return beginsWith(key, versionKeysStart);
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */

@@ -12,7 +12,7 @@
  *       16     8  when the floor was set, in milliseconds since 1970
  *       24     8  era: the floor that was set when the store last gave up writes; 0 if it never did
  *
- * The log goes on at the indexes of the lost writes, so an index names a commit only with its era.
+ * Each open raises the floor of the entries that it logs: see runs.ts.
  * Integers are little-endian; readers ignore further bytes, and a record may end before the era.
  */
 import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.js';
@@ -80,6 +80,12 @@ export function floorAbove(
   const era = target.isAfterLoss === true ? floor : eraOf(target.record);
   for (const [at, field] of [floor, reach, setMs, era].entries()) writeU64(view, 8 * at, field);
   return record;
+}
+
+/** The version that a store with this record has reached by the clock. */
+export function clockVersion(record: Uint8Array | undefined, wallMs: number): number {
+  const version = floorAt(decode(record), Math.floor(wallMs));
+  return Math.min(version, Number.MAX_SAFE_INTEGER - logIndexesMax);
 }
 
 function floorAt({ floor, setMs }: VersionFloor, wallMs: number): number {

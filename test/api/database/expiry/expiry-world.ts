@@ -37,12 +37,13 @@ export async function pass({ clock }: World, seconds: number): Promise<void> {
   }
 }
 
-/** Keys of everything that the state holds on disk, beside its meta record. */
+/** Keys of everything that the state holds on disk, beside its meta record and its runs. */
 export async function keysOnDisk({ machine }: Pick<World, 'machine'>): Promise<string[]> {
   const store = await machine.stores.open(statePath);
   const iterator = store.iterate({});
   const entries = await iterator.nextv(1_000);
   await iterator.close();
   await store.close();
-  return entries.map(([key]) => key.toString('latin1')).filter((key) => key !== '\xffm');
+  const keys = entries.map(([key]) => key.toString('latin1'));
+  return keys.filter((key) => key !== '\xffm' && !key.endsWith('version-runs'));
 }
