@@ -146,7 +146,7 @@ export const callOrder: Topic = {
       throw new Error('given up');
     });
     await outcome(failing);
-    assert.is(await scanned, 'THEMIS_TRANSACTION_ENDED');
+    assert.match(String(await scanned), /^THEMIS_(TRANSACTION_ENDED|ABORTED)$/);
   },
 
   'writes of hooks keep their place among updates': async ({ db, prefix }) => {

@@ -113,7 +113,7 @@ test('clients need the role of a method, and never those between nodes', () => {
     [`${service}/Session/getMany`]: 'read',
     [`${service}/Session/writeInSession`]: 'write',
     // Both roles, and each client here has one.
-    [`${service}/Session/transaction`]: 'none',
+    [`${service}/Session/commit`]: 'none',
     [`${service}/Increment`]: 'none',
     [`${service}/Session/takeSnapshot`]: 'admin',
     [`${service}/Session/compareReplicas`]: 'admin',
@@ -158,9 +158,9 @@ test('every method that a node serves is in the table', () => {
   for (const method of named) assert.ok(mayCall(node(1), `/themis.v1.${method}`), method);
 });
 
-test('every call of a session is in the table', () => {
-  const ofWholeStores = methods.put.number;
-  const names = Object.entries(methods).filter(([, { number }]) => number < ofWholeStores);
+test('a node may make every call that nodes serve', () => {
+  // Only the owner of a whole store serves the others.
+  const names = Object.entries(methods).filter(([, { right }]) => right !== null);
   assert.ok(names.length > 20);
   for (const [name, { right }] of names) {
     assert.ok(mayCall(node(1), `/themis.v1.ShardingService/Session/${name}`, right), name);

@@ -53,7 +53,7 @@ function callsOf(cluster: DirectedCluster, work: () => Promise<unknown>): number
   return calls;
 }
 
-/** Writes until the logs have dropped their start. */
+/** Writes until the logs have dropped their start, and then fills the first window of a search. */
 function compactLog(cluster: DirectedCluster): void {
   const writer = secondClient(cluster);
   const history = () => outcomeOf(leaderService(cluster).history(10, {}));
@@ -62,6 +62,7 @@ function compactLog(cluster: DirectedCluster): void {
     cluster.wait(Promise.all([1, 2, 3, 4].map((key) => writer.put(`${key}`, 'x'.repeat(4 * KiB)))));
     cluster.pass(50);
   }
+  for (let at = 0; at < 32; at++) cluster.wait(writer.put('small', ''));
 }
 
 test('a command is one call, also if it is refused, and after a long pause', () =>
@@ -282,6 +283,8 @@ test('a counter gets its TTL by one call', () =>
   withOneShard((cluster) => {
     const { db } = cluster;
     cluster.wait(db.increment('count'));
+    // A client's first TTL may make it ask for the nodes' time.
+    cluster.wait(db.put('other', '', { ttlMs: 60_000 }));
     const calls = callsOf(cluster, () => db.increment('count', 1, { ttlMs: 60_000 }));
     assert.equal(calls, 1);
     assert.ok(cluster.wait(db.getEntry('count'))?.expiresMs);

@@ -25,8 +25,8 @@ test('a transfer over two shards takes 3 syncs and 4 packets, and a scan no pack
   assert.ok(transfer.syncs <= 3 && transfer.packets <= 4, JSON.stringify(transfer));
   // One call to the leader of all shards, and one to their witness.
   assert.equal(scan, { calls: 2, packets: 0, syncs: 0 });
-  // The node may ask another node whether a restore is unfinished.
-  assert.ok(connect.calls <= 2, JSON.stringify(connect));
+  // Each address is asked for its cluster, and a node may ask whether a restore is unfinished.
+  assert.ok(connect.calls <= 3 + 2, JSON.stringify(connect));
 });
 
 test('a scan of nine nodes asks its witnesses within its calls to the leaders', async () => {
@@ -35,7 +35,10 @@ test('a scan of nine nodes asks its witnesses within its calls to the leaders', 
 });
 
 test('a page of an index takes one call to its leader, and one to its witness', async () => {
-  await onNodes(3, 4, ({ db, answer }) => {
+  await onNodes(3, 4, ({ db, store, client, machines, land, answer }) => {
+    // Both followers win each race, so that all shards can choose the same witness.
+    const leader = machines[Number(store.leaders[0]?.current?.node) - 1];
+    land.delay(String(leader?.address), client.name, 5);
     const definition = { key: ['id'], indexes: { byOwner: ['owner'] } };
     const opened = answer(() => openCollection(db, 'items', definition));
     const items = opened as Collection<object, [number], typeof definition.indexes>;

@@ -38,6 +38,7 @@ export interface SimSite {
   readonly store: ClientStore;
   readonly client: SimClientProcess;
   readonly machines: readonly SimMachine[];
+  readonly land: SimLand;
   /** Lets time pass until the call has its result. */
   answer<Result>(call: () => Promise<Result>): Result;
   pass(ms: number): void;
@@ -118,10 +119,18 @@ export class ScaleSimulation {
     try {
       this.#found();
       this.#put(8 * this.#shards);
-      const [client, machines] = [this.#client, this.#machines];
+      const [client, machines, land] = [this.#client, this.#machines, this.#land];
       const store = must(client.store, 'the client is connected');
       const db = answer(() => publicStoreOf(store, scheduler));
-      const result = work({ db, store, client, machines, answer, pass: (ms) => this.#pass(ms) });
+      const result = work({
+        db,
+        store,
+        client,
+        machines,
+        land,
+        answer,
+        pass: (ms) => this.#pass(ms),
+      });
       if (this.#run.failure !== null) throw new Error(this.#run.failure);
       return result;
     } finally {
