@@ -18,7 +18,7 @@ type HookFunction = (operation: HookedOperation, batch: HookBatch) => void;
 interface HookedLevel {
   readonly parent: HookedLevel | null;
   /** abstract-level replaces `run` whenever a function is added or deleted. */
-  readonly hooks: { readonly prewrite: { run: HookFunction; add(hook: HookFunction): void } };
+  readonly hooks: { readonly prewrite: { run: HookFunction } };
 }
 
 type TtlOf = (level: unknown) => number | undefined;
@@ -62,5 +62,6 @@ function addHook(level: HookedLevel, ttlOf: TtlOf): void {
     };
   };
   Object.defineProperty(prewrite, 'run', { get: () => run, set });
-  prewrite.add(give);
+  // The level's own `add` would wrap the function, which `set` must recognize.
+  Object.getPrototypeOf(prewrite).add.call(prewrite, give);
 }
