@@ -426,10 +426,10 @@ tests:
   - name: 'ThemisCertificateExpires: a restart does not end it'
     interval: 1m
     input_series:
-      - series: 'themis_certificate_expiry_seconds{job="bad",instance="a"}'
-        values: 600000x72 stale 700000 600000x15
-      - series: 'themis_certificate_expiry_seconds{job="ok",instance="b"}'
-        values: 600000x60 700000x30
+      - series: 'themis_certificates_expiring{job="bad",instance="a",holder="self"}'
+        values: 1x72 stale 0 1x15
+      - series: 'themis_certificates_expiring{job="ok",instance="b",holder="self"}'
+        values: 1x60 0x30
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="ThemisCertificateExpires",alertstate="firing"})
         eval_time: 75m

@@ -2,7 +2,7 @@
 import type { PlantedBug } from './run-planted.js';
 
 const scopes = 'src/api/level/callback-scopes.js';
-const calls = 'src/api/level/calls-beside-tx.js';
+const compared = 'src/api/level/compared-reads.js';
 
 function promise(expects: string) {
   return { test: 'test/promises/plain.test.js', filter: expects, expects };
@@ -25,7 +25,7 @@ export const callbackBugs: readonly PlantedBug[] = [
   },
   {
     name: 'callback: an inherited read is not compared',
-    file: calls,
+    file: compared,
     find: 'attempt.runAgain();',
     replace: ';',
     ...promise('beside tx: a read that no await leads to'),

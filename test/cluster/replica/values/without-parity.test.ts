@@ -62,7 +62,7 @@ test('five nodes may lose only one while a value has one parity fragment', async
   await store.close();
 });
 
-test('a cluster that asks for parity keeps a second copy of a value without', async () => {
+test('a cluster that asks for parity keeps three copies of a value without', async () => {
   const disk = newDisk();
   const before = await openOnDisk(disk, clusterOptions({ redundancy: 'NONE' }));
   await before.put(key, value);
@@ -74,7 +74,7 @@ test('a cluster that asks for parity keeps a second copy of a value without', as
     await repair(store);
     const { verdict, mayFail } = store.health();
     const count = fragmentsOf(store).reduce((sum, one) => sum + one);
-    assert.equal([verdict, mayFail, count], ['healthy', 1, 2 * stripes]);
+    assert.equal([verdict, mayFail, count], ['healthy', 1, 3 * stripes]);
     await node?.largeValues.fragments.remove([{ blob, stripes, width: 1 }]);
     assert.ok(value.equals(must(await store.get(key), 'it is there')));
   }
