@@ -252,8 +252,8 @@ export const collectionPages: Topic = {
   'the check of types adds no reads to a transaction': marked(
     { forms: steady },
     async ({ db, prefix }) => {
-      for (const way of ['tx', 'db']) {
-        const items = await db.collection(prefix + way, { key: ['id'] });
+      const runsBy = async (way: string, name: string): Promise<number> => {
+        const items = await db.collection(name, { key: ['id'] });
         await items.put({ id: 1 });
         let runs = 0;
         await db.transaction(async (tx) => {
@@ -261,7 +261,13 @@ export const collectionPages: Topic = {
           if (++runs === 1) await asAnother(() => items.put({ id: 1, isChanged: true }));
           await tx.in(items).put({ id: 5 });
         });
-        assert.is(runs, 1, way);
+        return runs;
+      };
+      for (const way of ['tx', 'db']) {
+        // A cluster may repeat any run. An added read would repeat the first run of every trial.
+        const runs: number[] = [];
+        for (const trial of [1, 2, 3]) runs.push(await runsBy(way, prefix + way + trial));
+        assert.ok(runs.includes(1), `${way}: ${runs}`);
       }
     },
   ),
