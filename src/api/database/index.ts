@@ -2,7 +2,8 @@
  * database: the public classes (Themis, sublevel, transaction, watch) and the ways to open them.
  * Invariants: they use a store through PublicStore only, whichever form it has.
  */
-export { attach, type Unattached } from './attach.js';
+export { attach } from './attach.js';
+export type { Unattached } from './attached-store.js';
 export { backUpStoppedNode, readStoppedNode, storeOf } from './copied-store.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type {

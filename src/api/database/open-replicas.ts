@@ -4,12 +4,18 @@ import { planMemory, type ValidatedOptions } from '../../runtime/config/index.js
 import { nodeFileSystem } from '../../runtime/io/index.js';
 import { loadKernel } from '../../runtime/kernel/index.js';
 import type { PublicStore, StoreUse } from '../../store/contract/index.js';
-import { type ClusterBackends, createClusterBackends } from '../../store/core/index.js';
+import {
+  adviseSharing,
+  type ClusterBackends,
+  createClusterBackends,
+} from '../../store/core/index.js';
 
 export function openReplicas(options: ValidatedOptions, use: StoreUse): Promise<PublicStore> {
   const createBackends = () => clusterBackendsFor(options, use);
-  if (options.readOnly) return openScratchCluster(createBackends, options);
-  return openClusterOn(createBackends(), options);
+  const opening = options.readOnly
+    ? openScratchCluster(createBackends, options)
+    : openClusterOn(createBackends(), options);
+  return opening.catch((error: unknown) => adviseSharing(error, options));
 }
 
 /** The production backends of a cluster with these options. */

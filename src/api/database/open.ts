@@ -12,9 +12,9 @@ import { Themis } from './themis.js';
  * Opens (and by default creates) the database in a folder.
  *
  * Errors: THEMIS_CONFIG_INVALID, THEMIS_FOLDER_INVALID, THEMIS_FORMAT_NEWER, THEMIS_FOLDER_FOREIGN,
- * LEVEL_LOCKED when it is open elsewhere (see the option `shared`), THEMIS_LOG_CORRUPT and
- * THEMIS_LOG_UNKNOWN when acknowledged records are damaged and nothing has them anymore (see the
- * option `recovery`).
+ * LEVEL_LOCKED when it is open elsewhere (see the options `attach` and `shared`),
+ * THEMIS_LOG_CORRUPT and THEMIS_LOG_UNKNOWN when acknowledged records are damaged and nothing has
+ * them anymore (see the option `recovery`).
  *
  * @example
  * const db = await open('./data', { valueEncoding: 'json' });

@@ -212,8 +212,9 @@ function checkTarget(target: unknown, { store, range }: SourceRestoreOptions): v
     if (archiveOptionNames.some((name) => store?.[name] !== undefined)) {
       throw invalid('store names an archive; give that when the restored store is opened.');
     }
-    if (store?.readOnly === true) {
-      throw invalid('store has readOnly; give that when the restored store is opened.');
+    for (const name of ['readOnly', 'attach'] as const) {
+      if (!options[name]) continue;
+      throw invalid(`store has ${name}; give that when the restored store is opened.`);
     }
     if (range !== undefined) throw invalid('A range is restored into a database, not a folder.');
   } else if (!(target instanceof Themis)) {

@@ -24,7 +24,7 @@ const timers = nodeTimers();
 
 /**
  * Serves a connection until its caller ends it, or is silent for too long. A connection may
- * outlive its store; once `isOpen` is false, questions fail instead of showing the last state.
+ * outlive its store; once `isOpen` is false, calls fail instead of showing the last state.
  * Returns a function that ends the connection.
  */
 export function serveStore(
@@ -45,6 +45,10 @@ export function serveStore(
     mayBackUp: true,
     gate: () => owner?.gate,
   });
+  const checkOpen = (): void => {
+    if (isOpen()) return;
+    throw new ThemisError('THEMIS_CLOSED', 'The process that had the store open has closed it.');
+  };
   const handlers: Handlers = {
     ...calls.handlers(),
     ...storeHandlers(served, calls),
@@ -61,17 +65,17 @@ export function serveStore(
       countSagas: (counts) => addSagaCounts(store.sagaMeter, counts),
       ask: ({ name, argument }) => {
         if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);
-        if (isOpen() || name === 'greet' || name === 'rest') {
-          return questions[name as QuestionName](store, argument as never, { port, owner });
-        }
-        const message = 'The process that had the store open has closed it.';
-        throw new ThemisError('THEMIS_CLOSED', message);
+        if (name !== 'greet' && name !== 'rest') checkOpen();
+        return questions[name as QuestionName](store, argument as never, { port, owner });
       },
     }),
   };
   const answerer: Answerer = new Answerer(port, {
     timers,
-    serve: (method, body) => (handlers[method] ?? refuse(method))(body),
+    serve: (method, body) => {
+      if (method !== methods.ask.number) checkOpen();
+      return (handlers[method] ?? refuse(method))(body);
+    },
     ended: () => {
       calls.close();
       removeCaller(port);

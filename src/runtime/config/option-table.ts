@@ -85,6 +85,11 @@ const rows = {
     default: false,
     help: 'let several processes and worker threads open the folder; not with replicas',
   },
+  attach: {
+    range: { kind: 'boolean' },
+    default: false,
+    help: 'if another process has the folder open, use the store through that process',
+  },
   keyEncoding: {
     range: { kind: 'encoding' },
     default: null,

@@ -79,6 +79,11 @@ export interface ThemisOptions {
    * owns the store, and another takes over when it ends. Not with `replicas`. Default false.
    */
   readonly shared?: boolean | undefined;
+  /**
+   * For scripts: if another process has the folder open, use the store through that process, until
+   * it closes. Otherwise open the folder as usual. Not with `shared`. Default false.
+   */
+  readonly attach?: boolean | undefined;
   /** Wait for `open()` instead of opening at the next tick. Default false. */
   readonly passive?: boolean | undefined;
   /**

@@ -97,7 +97,7 @@ export {
   scrapeText,
 } from './metrics/metric-export.js';
 export { Metrics } from './metrics/metrics.js';
-export { loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
+export { adviseSharing, loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
 export { logRepair, stateRepairs } from './start-repairs.js';
 export { findSnapshots, type SnapshotSurvey } from './state/snapshot-tasks.js';
 export { StateClient, type StateListener } from './state/state-client.js';

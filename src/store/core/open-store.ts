@@ -324,9 +324,12 @@ function conditionsAtOpen(
   return conditions;
 }
 
-function adviseSharing(error: unknown, { shared }: ValidatedOptions): never {
+/** Adds the ways into a store that is in use to the error of its lock. */
+export function adviseSharing(error: unknown, { shared }: ValidatedOptions): never {
   if (shared || !isThemisError(error, 'LEVEL_LOCKED')) throw error;
-  const advice = 'To use it from several processes, open it with shared: true in each.';
+  const advice =
+    'A script reaches the running store with attach: true. ' +
+    'Several servers need shared: true in each, without replicas.';
   throw new ThemisError(error.code, `${error.message} ${advice}`);
 }
 

@@ -50,6 +50,7 @@ test('absent options have the defaults of the table, and the result is frozen', 
     metricsHost: '127.0.0.1',
     restore: 'never',
     shared: false,
+    attach: false,
     tracing: false,
     compression: true,
   });

@@ -18,6 +18,7 @@ const left: ReadonlySet<string> = new Set([
   'errorIfExists',
   'readOnly',
   'shared',
+  'attach',
   'restore',
   'keyEncoding',
   'valueEncoding',

@@ -10,7 +10,7 @@ import { attach, open, type Themis } from '../../../../src/api/database/index.js
 import { declareCommand } from '../../../../src/network/session/index.js';
 import { codeOf } from '../../../../src/runtime/base/index.js';
 import { acquireFolderLock } from '../../../../src/store/core/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
+import { codeOfFailure, hasCode } from '../../../fixtures/failures.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 const small = { segmentBytes: 1 << 20, computeThreads: 1, deviceThreads: 1 };
@@ -287,6 +287,72 @@ test('a process that takes no calls is no error: the folder may be free soon', a
   const lock = await acquireFolderLock(folder);
   assert.is(await attach(folder), 'silent');
   await lock.release();
+});
+
+test('a script gets LEVEL_LOCKED, which names the option that reaches the store', async () => {
+  for (const layout of [{}, { replicas: 1, shards: 2 }]) {
+    const folder = temporaryFolder();
+    const owner = await open(folder, { ...small, ...layout });
+    for (const options of [{}, { readOnly: true }]) {
+      const error = await open(folder, options).catch((thrown: unknown) => thrown);
+      assert.ok(hasCode('LEVEL_LOCKED', 'attach: true')(error), String(error));
+    }
+    const script = await open(folder, { attach: true, sublevel: 'app', valueEncoding: 'json' });
+    await script.put('a', { by: 'the script' });
+    assert.is(await owner.sublevel('app').get('a'), '{"by":"the script"}');
+    assert.is(Reflect.get(script.supports, 'getSync'), false);
+    await script.close();
+    assert.is(await owner.count(), 1);
+    await owner.close();
+  }
+});
+
+test('attach opens a free folder, and reaches its next owner at the next open', async () => {
+  const folder = temporaryFolder();
+  const script = await open(folder, { ...small, attach: true });
+  await script.put('a', '1');
+  await script.close();
+  const owner = await open(folder, small);
+  await script.open();
+  await script.put('a', `${await script.get('a')}2`);
+  assert.is(await owner.get('a'), '12');
+  await owner.close();
+  assert.is(await codeOfFailure(script.get('a')), 'THEMIS_CLOSED');
+  await script.close();
+});
+
+test('attach honours or refuses each option of a handle, and needs no archive', async () => {
+  const [folder, archive] = [temporaryFolder(), temporaryFolder()];
+  const owner = await open(folder, { ...small, archive });
+  const reader = await open(folder, { attach: true, readOnly: true });
+  const writer = await open(folder, { attach: true });
+  await writer.put('a', '1');
+  assert.is(await reader.get('a'), '1');
+  const refused = [
+    reader.put('a', '2'),
+    reader.transaction((tx) => tx.put('a', '2')),
+    open(folder, { attach: true, errorIfExists: true }),
+    open(folder, { attach: true, shared: true }),
+  ];
+  assert.equal(await Promise.all(refused.map(codeOfFailure)), [
+    'THEMIS_READ_ONLY',
+    'THEMIS_READ_ONLY',
+    'THEMIS_FOLDER_INVALID',
+    'THEMIS_CONFIG_INVALID',
+  ]);
+  for (const db of [reader, writer, owner]) await db.close();
+  // Its writes would be missing in the archive.
+  assert.is(await codeOfFailure(open(folder, { attach: true })), 'THEMIS_CONFIG_INVALID');
+});
+
+test('attach waits for a process that has the lock and takes no calls', async () => {
+  const folder = temporaryFolder();
+  await (await open(folder, small)).close();
+  const lock = await acquireFolderLock(folder);
+  const opening = open(folder, { ...small, attach: true });
+  assert.is(await attach(folder), 'silent');
+  await lock.release();
+  await (await opening).close();
 });
 
 test('a command serves those who use its store to their end', async () => {
