@@ -1,4 +1,4 @@
-/** Bugs in how transactions are ordered against expiries. */
+/** Bugs in expiry and clears, and in how transactions are ordered against expiries. */
 import type { PlantedBug } from './run-planted.js';
 
 const seen = 'expiry: a transaction does not commit after another call has found';
@@ -52,5 +52,28 @@ export const expiryBugs: readonly PlantedBug[] = [
     replace: 'return true;',
     test: 'test/store/core/read-horizon.test.js',
     expects: 'a transaction that reads a value too late',
+  },
+  {
+    name: 'a write overtakes a held write of its key',
+    file: 'src/store/core/write-queues.js',
+    find: 'this.#names.has(nameOf(key))',
+    replace: 'false',
+    test: 'test/store/core/committer.test.js',
+    expects: 'a held write with a TTL delays only',
+  },
+  {
+    name: 'the sweeper judges a key with an unapplied write by the state',
+    file: 'src/storage/state/apply/expiry-list.js',
+    find: 'unapplied[at] ?? hasExpiry',
+    replace: 'hasExpiry',
+    test: 'test/store/core/expiring-committer.test.js',
+    expects: 'an unapplied write decides',
+  },
+  {
+    name: 'a clear overlooks a later write to its range',
+    file: 'src/store/core/clear-entries.js',
+    find: 'return isUnwritten && store.ballot',
+    replace: 'return store.ballot',
+    ...caughtBy('plain', 'durability: a long clear keeps the writes'),
   },
 ];

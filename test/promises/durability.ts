@@ -203,6 +203,21 @@ export const durability: Topic = {
     assert.equal(await db.keys(range).all(), [c]);
   },
 
+  'a long clear keeps the writes that are called after it': async ({ db, prefix, range }) => {
+    const keys = numbered(prefix, 9_000);
+    // Each of these keys lies in a later batch of the clear, in either direction.
+    const later = keys.filter((_, at) => at % 100 === 0).slice(42, 48);
+    for (const reverse of [false, true]) {
+      for (const waits of [false, true]) {
+        await fill(db, keys);
+        const cleared = db.clear({ ...range, reverse });
+        if (waits) await db.del(`${prefix}00000`);
+        await all([cleared, ...later.map((key) => db.put(key, 'later'))]);
+        assert.equal(await db.keys(range).all(), later, `reverse ${reverse}, waits ${waits}`);
+      }
+    }
+  },
+
   'clear deletes the commits over shards that were acknowledged': async ({ db, keys, range }) => {
     for (const protocol of protocols) {
       for (let round = 0; round < 5; round++) {

@@ -13,6 +13,7 @@ import {
   hourMs,
   large,
   marked,
+  numbered,
   once,
   outcome,
   protocols,
@@ -454,6 +455,45 @@ export const expiry: Topic = {
       assert.equal(new Set(seen), new Set([undefined]));
     }
   },
+
+  'a backlog is deleted beside writers, whose calls keep their order': marked(
+    { forms: steady, isAlone: true },
+    async ({ db, prefix, range, own, meant }) => {
+      const overdue = numbered(`${prefix}overdue`, 20_000);
+      const watch = own(db.watch({ gte: `${prefix}overdue`, lt: `${prefix}overduf` }));
+      await watch.started();
+      let deleted = 0;
+      let page = '';
+      const counting = (async () => {
+        for await (const { changes } of watch) {
+          deleted += changes.filter(({ type }) => type === 'del').length;
+          if (deleted > 0 && page === '') page = await db.metrics();
+          if (deleted >= overdue.length) return;
+        }
+      })();
+      const batch = (keys: string[], options: object) => {
+        return db.batch(
+          keys.map((key) => put(key)),
+          options,
+        );
+      };
+      await batch(overdue, { expiresMs: Date.now() - hourMs });
+      await until('the sweep has begun', () => deleted > 0);
+      const live = numbered(`${prefix}live`, 10_000);
+      for (let at = 0; at < live.length; at += 2_500) {
+        const keys = live.slice(at, at + 2_500);
+        const [first = ''] = keys;
+        await all([batch(keys, { ttlMs: hourMs }), db.put(first, 'later')]);
+        const entry = await db.getEntry(first);
+        assert.equal([entry?.value, entry?.expiresMs], ['later', undefined]);
+      }
+      await counting;
+      assert.is(deleted, overdue.length);
+      const lag = /^themis_expiry_lag_seconds (.+)$/m.exec(page)?.[1];
+      if (meant('metrics()') === 'of the store') assert.ok(Number(lag) >= 3_600, `${lag} s`);
+      await db.clear(range);
+    },
+  ),
 
   'times survive a restart': async ({ db, site, keys: [a, b] }) => {
     const expiresMs = Date.now() + hourMs;

@@ -147,6 +147,10 @@ export const deletionPauseMs = 10_000;
 /** The pause grows so that searches which free nothing read no more than this on average. */
 export const deletionProbeBytesPerSecond = 1 * MiB;
 
+/** A clear that reaches a leader later than this after its mark may have to read each key twice. */
+export const clearFollowsMarkMs = 200;
+/** While the deletion of expired values lags by more, it sets the pace of writes with a TTL. */
+export const expiryLagMs = 2_000;
 /** Longest wait of a close for its share of the deletion of expired values. */
 export const closeSweepMs = 1_000;
 /** Files that one step of the audit looks at, however short they are. Snapshots wait for a step. */

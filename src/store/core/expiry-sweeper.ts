@@ -6,6 +6,10 @@
  * keys and bytes. A timer waits for the next expiry; without one there is no timer. A failed round
  * (on a full disk, for example) is retried.
  *
+ * Writers can be faster than the sweeper. So while it is *behind*, each written value with a TTL
+ * adds two deletions to a *debt*, which the rounds repay. A debt first ends the sweeper's rests,
+ * and then makes writes with a TTL wait. The expiry list thus shrinks while the sweeper is behind.
+ *
  * A short program ends before the first timer. So until a sweep has caught up, the first write with
  * a TTL and the close each run a bounded *share*. It grows with the values that the program writes.
  */
@@ -32,12 +36,22 @@ export interface ExpirySweeperDeps extends Timing {
   /** Writes the deletion of these values. */
   readonly expire: (due: readonly Expiry[]) => Promise<void>;
   readonly failed: (error: unknown) => void;
+  /** Called when `holdsWriters` may have become false. */
+  readonly released: () => void;
+  /** Maximum bytes of keys in one round. */
+  readonly roundBytesMax: number;
 }
 
 /** Maximum values that one round deletes. */
 export const sweepKeysMax = 1_000;
-/** Maximum bytes of keys in one round, so that the round fits one command of any log. */
-const sweepBytesMax = 16 * 1024;
+/** Deletions for each written value. With more than one, a backlog shrinks. */
+const deletionsPerWrite = 2;
+/** The debt above which writers wait. */
+export const debtMax = 4 * sweepKeysMax;
+/** Longest wait of writers for one round. It may wait for a lock whose holder waits for them. */
+const holdMsMax = 1_000;
+/** A sweep that never catches up returns to the start of the list this often. */
+const rescanMs = 10_000;
 /** Longest delay from an expiry to its deletion, and shortest interval between rounds. */
 const sweepPauseMs = 1_000;
 /** Delay after a failed round. */
@@ -48,7 +62,10 @@ const timerMsMax = 60_000;
 /** `urgent` is like `all`, but does not rest between its rounds. */
 type SweepExtent = 'share' | 'all' | 'urgent';
 
-/** Invariants: one sweep runs at a time; there is one timer at most, and none after `stop`. */
+/**
+ * Invariants: one sweep runs at a time; there is one timer at most, and none after `stop`; a debt
+ * exists only during a sweep, so a failed sweep holds no writer.
+ */
 export class ExpirySweeper {
   readonly #deps: ExpirySweeperDeps;
   readonly #wall: SteadyWall;
@@ -58,6 +75,10 @@ export class ExpirySweeper {
   #sweeping: Promise<void> | null = null;
   /** The values that shares may still delete; null once a sweep has caught up. */
   #share: number | null = sweepKeysMax;
+  /** Null unless the running sweep is behind. */
+  #debt: number | null = null;
+  /** The expiry of the earliest entry that was found due and is not deleted yet. */
+  #oldestMs: number | null = null;
   #pass: BackgroundPass | null = null;
   #hasWritten = false;
   #isRunning = false;
@@ -65,6 +86,16 @@ export class ExpirySweeper {
   constructor(deps: ExpirySweeperDeps) {
     this.#deps = deps;
     this.#wall = new SteadyWall(deps.clock);
+  }
+
+  /** Whether writes with a TTL must wait. */
+  get holdsWriters(): boolean {
+    return this.#debt !== null && this.#debt > debtMax;
+  }
+
+  /** How long the earliest entry that a sweep has found is overdue; 0 without one. */
+  get lagMs(): number {
+    return this.#oldestMs === null ? 0 : Math.max(0, this.#wall.nowMs() - this.#oldestMs);
   }
 
   /** Schedules a first round, which reads the expiry list of the state. */
@@ -76,9 +107,9 @@ export class ExpirySweeper {
   /** Called with the expiry time of a written value. */
   schedule(expiresMs: number): void {
     this.#wakeAfter(expiresMs - this.#deps.clock.wallMs());
+    if (this.#debt !== null) this.#debt += deletionsPerWrite;
     if (this.#share === null) return;
-    // Twice the written values, so that a backlog shrinks.
-    this.#share += 2;
+    this.#share += deletionsPerWrite;
     if (!this.#hasWritten) void this.#sweep('share');
     this.#hasWritten = true;
   }
@@ -106,6 +137,13 @@ export class ExpirySweeper {
     this.#pass?.end();
     this.#timer?.cancel();
     this.#timer = null;
+    this.#oldestMs = null;
+  }
+
+  #setDebt(debt: number | null): void {
+    const wasHolding = this.holdsWriters;
+    this.#debt = debt;
+    if (wasHolding) this.#deps.released();
   }
 
   #wakeAfter(delayMs: number): void {
@@ -134,6 +172,7 @@ export class ExpirySweeper {
         this.#pass?.end();
         this.#pass = null;
         this.#sweeping = null;
+        this.#setDebt(null);
       });
     return this.#sweeping;
   }
@@ -143,35 +182,56 @@ export class ExpirySweeper {
     // meanwhile.
     let last: Expiry | null = null;
     let count = sweepKeysMax;
-    const { background, isOnCallerTime } = this.#deps;
-    if (extent === 'all' && !isOnCallerTime) this.#pass = background.begin('expiry');
+    const { background, isOnCallerTime, clock, roundBytesMax } = this.#deps;
+    let rescanAtMs = clock.monotonicMs() + rescanMs;
+    const isBlocking = () => (this.#debt ?? 0) >= sweepKeysMax;
+    if (extent === 'all' && !isOnCallerTime)
+      this.#pass = background.begin('expiry', { isBlocking });
+    // A share looks for the values of earlier programs, and need not wait for the state.
+    if (extent !== 'share') await this.#deps.whenApplied();
     while (this.#isRunning && (extent !== 'share' || (this.#share ?? 0) > 0)) {
       if (this.#pass !== null) await this.#pass.next();
       if (!this.#isRunning) return;
-      // A share looks for the values of earlier programs, and need not wait for the state.
-      if (extent !== 'share') await this.#deps.whenApplied();
+      if (clock.monotonicMs() >= rescanAtMs) {
+        await this.#deps.whenApplied();
+        rescanAtMs = clock.monotonicMs() + rescanMs;
+        last = null;
+      }
       const earliest: readonly Expiry[] = await this.#deps.earliest(count, last);
       const nowMs = this.#wall.nowMs();
-      const due = firstRound(earliest.filter(({ expiresMs }) => expiresMs <= nowMs));
-      if (due.length > 0 && this.#isRunning) await this.#deps.expire(due);
+      const overdue = earliest.filter(({ expiresMs }) => expiresMs <= nowMs);
+      const due = firstRound(overdue, roundBytesMax);
+      if (this.#isRunning) await this.#delete(due);
       if (this.#share !== null) this.#share -= due.length;
       last = due.at(-1) ?? last;
       // With long keys a round takes few entries, and the next one would read the rest again.
       count = Math.min(sweepKeysMax, 2 * due.length);
       const next = earliest[due.length];
       if (next !== undefined && next.expiresMs > nowMs) this.#wakeAfter(next.expiresMs - nowMs);
-      if (due.length === 0 || (next !== undefined && next.expiresMs > nowMs)) break;
+      if (due.length > 0 && (next === undefined || next.expiresMs <= nowMs)) continue;
+      this.#oldestMs = null;
+      break;
     }
     if (extent !== 'share') this.#share = null;
+  }
+
+  async #delete(due: readonly Expiry[]): Promise<void> {
+    this.#oldestMs = due[0]?.expiresMs ?? null;
+    this.#setDebt(this.lagMs > limits.expiryLagMs ? (this.#debt ?? 0) : null);
+    if (due.length === 0) return;
+    const release = () => this.#setDebt(null);
+    const timer = this.#debt === null ? null : this.#deps.timers.after(holdMsMax, release);
+    await this.#deps.expire(due).finally(() => timer?.cancel());
+    if (this.#debt !== null) this.#setDebt(Math.max(0, this.#debt - due.length));
   }
 }
 
 /** The entries that fit one round; at least one. */
-function firstRound(due: readonly Expiry[]): readonly Expiry[] {
+function firstRound(due: readonly Expiry[], bytesMax: number): readonly Expiry[] {
   let bytes = 0;
   const end = due.findIndex(({ key }) => {
     bytes += key.length;
-    return bytes > sweepBytesMax;
+    return bytes > bytesMax;
   });
   return end < 0 ? due : due.slice(0, Math.max(1, end));
 }

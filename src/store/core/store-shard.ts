@@ -129,6 +129,11 @@ export class StoreShard implements TransactionShard {
     this.#term = this.#termFromNow();
   }
 
+  /** Every later entry of the log was proposed here, as long as this replica leads. */
+  get termIndex(): number {
+    return this.#term.index;
+  }
+
   async term(): Promise<{ version: number; sinceMs: number }> {
     const { index, sinceMs } = this.#term;
     return { version: index + (await this.#runs()).floorAt(index), sinceMs };

@@ -150,6 +150,64 @@ export class WriterQueue {
   }
 }
 
+/**
+ * Writes with a TTL that wait for the expiry sweeper, and the writes that must follow them: writes
+ * of the same keys or sessions, a `writeAt`, and everything after a `writeAt`. Other writes pass.
+ */
+export class HeldWrites {
+  readonly #holdsExpiring: () => boolean;
+  /** In the order of their calls. */
+  #writes: WaitingWrite[] = [];
+  readonly #names = new Set<string>();
+  readonly #sessions = new Set<number>();
+  #holdsAll = false;
+
+  constructor(holdsExpiring: () => boolean) {
+    this.#holdsExpiring = holdsExpiring;
+  }
+
+  get size(): number {
+    return this.#writes.length;
+  }
+
+  /** Whether a new write must be held. The operations of a `writeAt` are null. */
+  mustWait(operations: readonly WriteOperation[] | null, session?: number): boolean {
+    if (this.#holdsExpiring() && operations?.some(hasTtl) === true) return true;
+    if (this.#writes.length === 0) return false;
+    if (operations === null || this.#holdsAll) return true;
+    if (session !== undefined && this.#sessions.has(session)) return true;
+    return operations.some(({ key }) => this.#names.has(nameOf(key)));
+  }
+
+  add(write: WaitingWrite): void {
+    this.#writes.push(write);
+    if (write.session !== undefined) this.#sessions.add(write.session);
+    if (write.operations === null) this.#holdsAll = true;
+    else for (const { key } of write.operations) this.#names.add(nameOf(key));
+  }
+
+  /** Removes and returns all writes once the sweeper admits them. */
+  release(): WaitingWrite[] {
+    return this.#writes.length === 0 || this.#holdsExpiring() ? [] : this.clear();
+  }
+
+  /** Removes the writes of a session, or all of them, and returns them in order. */
+  clear(session?: number): WaitingWrite[] {
+    const writes = this.#writes;
+    const isRemoved = (write: WaitingWrite) => session === undefined || write.session === session;
+    this.#writes = [];
+    this.#names.clear();
+    this.#sessions.clear();
+    this.#holdsAll = false;
+    for (const write of writes) if (!isRemoved(write)) this.add(write);
+    return writes.filter(isRemoved);
+  }
+}
+
+function hasTtl({ type, expiresMs }: WriteOperation): boolean {
+  return type !== 'del' && expiresMs !== undefined;
+}
+
 interface ParkedWrite {
   readonly write: WaitingWrite;
   readonly claim: Claim;

@@ -18,6 +18,7 @@ interface World {
   readonly rejected: unknown[];
   /** What each writer heard, in order: `name ok` or `name CODE`. */
   readonly heard: string[];
+  readonly sweeper: { holdsWriters: boolean };
   put(name: string, value?: string): void;
 }
 
@@ -27,8 +28,10 @@ function world(
 ): World {
   const log = new LogInMemory();
   const rejected: unknown[] = [];
+  const sweeper = { holdsWriters: false };
   const committer = new Committer({
     log,
+    holdsExpiring: () => sweeper.holdsWriters,
     timers: memoryTimers(new ManualClock()),
     commandBytesMax,
     waitingBytesMax,
@@ -42,7 +45,7 @@ function world(
       (error: ThemisError) => heard.push(`${name} ${error.code}`),
     );
   };
-  return { log, pending: committer.pending, committer, rejected, heard, put };
+  return { log, pending: committer.pending, committer, rejected, heard, sweeper, put };
 }
 
 async function turn(): Promise<void> {
@@ -290,6 +293,52 @@ test('a full disk refuses those who waited, and others come in after it', async 
   await turn();
   assert.equal(heard, ['a THEMIS_DISK_FULL', 'b THEMIS_DISK_FULL', 'd ok']);
   assert.is(rejected.length, 2);
+});
+
+function putOf(name: string, expiresMs?: number) {
+  return [{ type: 'put', key: Buffer.from(name), value: Buffer.from('v'), expiresMs }] as const;
+}
+
+function loggedKeys(log: LogInMemory): string {
+  const keys = log.commands.map((_, at) => /^\w+ ([^=]*)/.exec(log.textOf(at + 1).join())?.[1]);
+  return keys.map((key) => key ?? 'mark').join(' ');
+}
+
+test('a held write with a TTL delays only the writes that must follow it', () => {
+  const { log, committer, sweeper, put } = world();
+  sweeper.holdsWriters = true;
+  void committer.write(putOf('ttl', 1), { client: 1, sequence: 1 });
+  void committer.writeChecked(putOf('checked', 1), { check: () => undefined });
+  assert.is(committer.writeAtOnce(putOf('at-once')), null);
+  put('free');
+  put('ttl');
+  void committer.write(putOf('same-session'), { client: 1, sequence: 2 });
+  void committer.write(putOf('other-session'), { client: 2, sequence: 1 });
+  void committer.flush();
+  put('after-mark');
+  void committer.writeChecked(putOf('sweep'), { check: () => undefined, ticket: Infinity });
+  committer.roomFreed();
+  committer.checkInvariants();
+  assert.is(loggedKeys(log), 'free other-session sweep');
+  sweeper.holdsWriters = false;
+  committer.roomFreed();
+  assert.is(
+    loggedKeys(log),
+    'free other-session sweep ttl checked ttl same-session mark after-mark',
+  );
+});
+
+test('held writes are bounded in memory, and a lost leadership rejects them', async () => {
+  const { committer, sweeper } = world(limits.commandBytesMax, limits.writerWaitingBytes + 100);
+  sweeper.holdsWriters = true;
+  const held = codeOfFailure(committer.write(putOf('a', 1)));
+  assert.is(
+    codeThrown(() => committer.write(putOf('b', 1))),
+    'THEMIS_OVERLOADED',
+  );
+  committer.leadershipLost(1);
+  assert.is(await held, 'THEMIS_NOT_LEADER');
+  assert.is(committer.openWriters, 0);
 });
 
 test.run();

@@ -425,6 +425,7 @@ export class ReplicaService implements ShardService {
       if (replica.barriers.hasLocks) await replica.barriers.allUnlocked();
       this.#check(replica.territory.generation);
       replica.barriers.readVersion();
+      replica.store.transactionShard.recorded.keep(limits.clearFollowsMarkMs);
       return replica.store.mark();
     });
   }

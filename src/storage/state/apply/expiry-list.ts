@@ -17,10 +17,12 @@ import {
   commandHeaderBytes,
   commandOperations,
   isExpiryCommand,
+  leavesNoValue,
   nextOperation,
   operationBytes,
   operationExpiry,
   operationKey,
+  operationKind,
   operationKinds,
   writeOperation,
 } from '../records/command.js';
@@ -57,7 +59,7 @@ export async function earliestExpiries(
 }
 
 /** Whether each value still has its expiry. Throws THEMIS_STATE_CORRUPT. */
-export async function haveExpiries(
+async function haveExpiries(
   store: KeyValueStore,
   kernel: Kernel,
   due: readonly Expiry[],
@@ -69,6 +71,25 @@ export async function haveExpiries(
     checkCurrent(kernel, key, record);
     return currentExpiry(record) === expiresMs;
   });
+}
+
+/**
+ * `haveExpiries` for the newest values, including the unapplied writes in `memory`. A key that is
+ * written after the call may get either answer.
+ */
+export async function newestHaveExpiries(
+  store: KeyValueStore,
+  kernel: Kernel,
+  { pending, memory }: { readonly pending: PendingIndex; readonly memory: Uint8Array },
+  due: readonly Expiry[],
+): Promise<boolean[]> {
+  const unapplied = due.map(({ key, expiresMs }) => {
+    const at = pending.find(key, Number.POSITIVE_INFINITY);
+    if (at < 0) return null;
+    return !leavesNoValue(operationKind(memory, at)) && operationExpiry(memory, at) === expiresMs;
+  });
+  const stored = await haveExpiries(store, kernel, due);
+  return stored.map((hasExpiry, at) => unapplied[at] ?? hasExpiry);
 }
 
 /** Deletes the stale entries of a page. Resolves with its last entry, or null after the last page. */

@@ -64,18 +64,7 @@ export function defineMetrics(arena: MetricsArena, failed?: (error: unknown) => 
       'Records in the batches written to the log.',
       batchRecords,
     ),
-    ringUsedBytes: gauge(
-      'themis_log_ring_used_bytes',
-      'Room of the ring between the threads that is in use.',
-    ),
-    pendingOperations: gauge(
-      'themis_engine_pending_operations',
-      'Operations accepted and not yet applied to the state.',
-    ),
-    applyLagOperations: gauge(
-      'themis_state_apply_lag_operations',
-      'Operations acknowledged and not yet applied to LevelDB.',
-    ),
+    ...defineBacklogs(gauge),
     appliedBatches: counter(
       'themis_state_applied_batches_total',
       'Atomic batches applied to LevelDB.',
@@ -110,6 +99,27 @@ export function defineMetrics(arena: MetricsArena, failed?: (error: unknown) => 
     sagas: defineSagaMetrics(arena),
     transactions: defineTransactionMetrics(arena),
     ...defineFailures(arena, failed),
+  };
+}
+
+function defineBacklogs(gauge: (name: string, help: string) => Gauge) {
+  return {
+    ringUsedBytes: gauge(
+      'themis_log_ring_used_bytes',
+      'Room of the ring between the threads that is in use.',
+    ),
+    pendingOperations: gauge(
+      'themis_engine_pending_operations',
+      'Operations accepted and not yet applied to the state.',
+    ),
+    applyLagOperations: gauge(
+      'themis_state_apply_lag_operations',
+      'Operations acknowledged and not yet applied to LevelDB.',
+    ),
+    expiryLagSeconds: gauge(
+      'themis_expiry_lag_seconds',
+      'Time since the expiry of the oldest value that waits for its deletion.',
+    ),
   };
 }
 
