@@ -138,7 +138,8 @@ export class ArchiveSimulation {
 
   async #newestBranch() {
     const archive = await this.#bucket.open(this.#operator);
-    return archive && chooseBranch(await readBranches(archive), null);
+    const choice = { atMs: null, name: undefined, nowMs: Number.POSITIVE_INFINITY };
+    return archive && chooseBranch(await readBranches(archive), choice);
   }
 
   get #leader(): Writer | undefined {

@@ -10,8 +10,8 @@ import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objec
 import { type Branch, chooseBranch, hasData, readBranches, recordSuccessor } from './branches.js';
 import { listNotes } from './large-values.js';
 import { ArchiveMoment, type ReplayListener } from './moment.js';
-import { handOver, seemsRunning } from './ownership.js';
-import { type ArchiveHeader, floorIn } from './segments.js';
+import { handOver } from './ownership.js';
+import { type ArchiveHeader, floorIn, seemsRunning } from './segments.js';
 import { type ArchiveSpan, restoredMsOf, spanAt, timeText } from './spans.js';
 import { logsOf } from './store-cuts.js';
 
@@ -71,7 +71,8 @@ export async function restorePointAt(
   clock = nodeClock(),
 ): Promise<RestorePoint> {
   const branches = await readBranches(whole);
-  const { archive, contents } = chooseBranch(branches, chosenMs, choice.branch);
+  const wanted = { atMs: chosenMs, name: choice.branch, nowMs: clock.wallMs() };
+  const { archive, contents } = chooseBranch(branches, wanted);
   const wantedMs = chosenMs ?? (contents.isEndDamaged ? null : restoredMsOf(contents));
   const chosen = spanAt(archive.location, contents, wantedMs, allowsGap);
   const head = must(contents.head, 'a span has segments');
@@ -130,7 +131,10 @@ export async function restorePointAt(
     beforeFinish: (heir) =>
       takesOver
         ? handOver(archive, { head, moment, route, heir, nowMs: clock.wallMs() })
-        : recordSuccessor(logsOf(heir), { archive, contents }, branches, clock.wallMs()),
+        : recordSuccessor(logsOf(heir), { archive, contents }, branches, {
+            restoredMs: moment.timeMs,
+            nowMs: clock.wallMs(),
+          }),
     close,
   };
 }

@@ -39,6 +39,8 @@ export interface ArchiveWriterDeps extends JobDeps {
   readonly retentionMs: number | null;
   /** With `restore: 'if-missing'`: a store that a restore has replaced begins no branch. */
   readonly isReplaceable: boolean;
+  /** Whether the folder is known to be a copy, or moved. That ends with `attached`. */
+  readonly isCopied: () => boolean;
   readonly open: () => Promise<ArchiveObjects>;
   /** Called once the archive has proved to be this store's, before the writer adds to it. */
   readonly attached: () => Promise<void>;
@@ -72,6 +74,13 @@ interface ArchiveLink {
   seenMs: number;
   /** A check of the chain has failed, so the next round attaches again. */
   isDoubted?: boolean;
+}
+
+/** The branch that a store leaves, and how the store compares with it. */
+interface ParentBranch {
+  readonly archive: ArchiveObjects;
+  readonly head: ArchiveSegment;
+  readonly standing: Standing | 'diverges';
 }
 
 /** Most ids in `#followed`. */
@@ -112,6 +121,8 @@ export class ArchiveWriter {
   #brokenChain: number | null = null;
   /** The ids of other writers whose segments this writer has appended to. */
   #followed: string[] = [];
+  /** The writer of the segment before this writer's first. */
+  #predecessor: string | undefined;
   /** The newest segment of a copy that this writer yields to, and when it was first seen. */
   #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
   /** The monotonic times of the last cut, and of the last one with changes. */
@@ -304,8 +315,10 @@ export class ArchiveWriter {
       head !== null && mayTake && isAbandoned(head, owner, clock.wallMs()) ? null : head;
     if (record === null && !histories.hadBase) await requireOwner(archive, owned, owner);
     const standing = owned === null ? 'lacks' : await this.#standing(archive, owned, histories);
-    if (standing === 'diverges') {
-      await this.#branchOff(archive, must(owned, 'it was compared'), histories, record);
+    const isCopied = owned !== null && !this.#hasWritten && this.#deps.isCopied();
+    if (standing === 'diverges' || (isCopied && !(await isBlank(store)))) {
+      const parent = { archive, head: must(owned, 'it was compared'), standing };
+      await this.#branchOff(parent, histories, record);
       return this.#attach();
     }
     await this.#deps.attached();
@@ -400,8 +413,7 @@ export class ArchiveWriter {
 
   /** Records a new branch in the store. */
   async #branchOff(
-    parent: ArchiveObjects,
-    head: ArchiveSegment,
+    { archive: parent, head, standing }: ParentBranch,
     histories: StoreHistories,
     record: BranchRecord | null,
   ): Promise<void> {
@@ -410,14 +422,20 @@ export class ArchiveWriter {
     if (await isBlank(store)) throw fenced(parent, 'has writes that this empty store lacks');
     // Only a recovery that accepts a loss raises the version floor of a store.
     const isRecovered = floorOf(await store.get(versionFloorKey)) > floorIn(head.header);
-    const replaces = isRecovered ? { [parent.name]: head.fingerprint } : undefined;
-    const points = (await histories.shippedPoints(parent)) ?? record?.points;
+    // A copy with every write may be the moved store. The parent's next segment disproves that.
+    const succeeds = isRecovered || standing !== 'diverges';
+    const replaces = succeeds ? { [parent.name]: head.fingerprint } : undefined;
+    // A store that a later writer has displaced is not the copy, even if it has written nothing.
+    const isElder = this.#hasWritten && head.header.writer !== this.#predecessor;
+    const points = isElder
+      ? undefined
+      : ((await histories.shippedPoints(parent)) ?? record?.points);
     const { timeMs, retentionMs } = head.header;
-    const branch = childName(parent, logs);
+    const branch = childName(parent, logs, head);
     await recordBranch(logs, parent, { branch, replaces, points, timeMs, retentionMs });
     const message =
       `The archive ${parent.location} has a history that this store does not continue, as after ` +
-      `a copy or a rollback. The store archives in the new branch ${branch}.`;
+      `a copy, a move or a rollback. The store archives in the new branch ${branch}.`;
     events.record('warn', 'archive branched', message, { branch });
   }
 
@@ -534,6 +552,7 @@ export class ArchiveWriter {
     if (last !== undefined && last.writer !== this.#id && !this.#followed.includes(last.writer)) {
       this.#followed = [...this.#followed, last.writer].slice(-followedMax);
     }
+    if (!this.#hasWritten) this.#predecessor = last?.writer;
     this.#isLossReported = false;
     this.#hasWritten = true;
     return written;

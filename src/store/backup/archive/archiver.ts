@@ -525,6 +525,7 @@ export class Archiver implements RunningArchive {
       signal: this.#stop.signal,
       retentionMs: seconds === undefined ? null : seconds * 1_000,
       isReplaceable: this.#options.restore === 'if-missing',
+      isCopied: () => this.#note?.isCopied() === true,
       attached: () => this.#remember(),
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),
       advanced: (cutMs) => this.#advanced(cutMs),

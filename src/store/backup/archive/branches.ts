@@ -9,18 +9,20 @@
 import { createHash } from 'node:crypto';
 import { groupOf } from '../../../protocols/metadata/index.js';
 import { invalid, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { historyKeysStart } from '../../../storage/state/index.js';
 import type { WatchedLogs } from '../../watch/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
 import { removeAll } from './bases.js';
 import { type GroupPoint, newestPoints } from './histories.js';
-import type { Fork } from './segments.js';
+import { type ArchiveSegment, type Fork, seemsRunning } from './segments.js';
 import { type ArchiveContents, readContents, timeText } from './spans.js';
 import { pauseMsMax } from './timeline.js';
 
 export interface BranchRecord {
   readonly branch: string;
   readonly replaces?: Fork['replaces'] | undefined;
+  readonly rolledBackToMs?: Fork['rolledBackToMs'];
   /** The time of the restore, or the end of the branch that the store has left. */
   readonly timeMs?: number;
   readonly retentionMs?: number | undefined;
@@ -46,9 +48,10 @@ export function recordBranch(logs: WatchedLogs, archive: ArchiveObjects, record:
 }
 
 /** Not random, so that two leaders of one cluster begin the same branch. */
-export function childName(parent: ArchiveObjects, logs: WatchedLogs): string {
+export function childName(parent: ArchiveObjects, logs: WatchedLogs, end: ArchiveSegment | null) {
   const storeId = must(logs.storeId, 'a store that is archived has an id');
-  return createHash('sha256').update(`${parent.name} ${storeId}`).digest('hex').slice(0, 12);
+  const origin = `${parent.name} ${end?.fingerprint} ${storeId}`;
+  return createHash('sha256').update(origin).digest('hex').slice(0, 12);
 }
 
 export interface Branch {
@@ -69,11 +72,12 @@ export async function recordSuccessor(
   logs: WatchedLogs,
   { archive, contents }: Branch,
   all: readonly Branch[],
-  nowMs: number,
+  { restoredMs, nowMs }: { readonly restoredMs: number; readonly nowMs: number },
 ): Promise<void> {
   await recordBranch(logs, archive, {
-    branch: childName(archive, logs),
+    branch: childName(archive, logs, contents.head),
     replaces: endsOf(all),
+    rolledBackToMs: restoredMs < (contents.head?.header.timeMs ?? 0) ? restoredMs : undefined,
     timeMs: Math.ceil(nowMs),
     retentionMs: contents.head?.header.retentionMs,
     points: await newestPoints(logs),
@@ -89,21 +93,31 @@ function endsOf(branches: readonly Branch[]): Fork['replaces'] {
 }
 
 /**
- * `replaced`: a restored store has succeeded them, and their own stores have not run since.
+ * `replaced`: a restored or moved store has succeeded them, and their own stores have not run since.
  * `untouched`: they replace none, and have no write of their own.
+ * `unfinished`: successors without a base.
  */
-function retiredAmong(branches: readonly Branch[]) {
+function retiredAmong(branches: readonly Branch[], nowMs: number) {
   const ends = endsOf(branches);
+  const running = branches.flatMap(({ archive, contents: { head } }) => {
+    return head !== null && seemsRunning(head, nowMs, limits.archiveSilenceMs) ? archive.name : [];
+  });
   const [replaced, untouched] = [new Set<string>(), new Set<string>()];
-  for (const { archive, contents } of branches) {
-    const fork = contents.head?.header.fork;
+  const unfinished: Branch[] = [];
+  for (const branch of branches) {
+    const fork = branch.contents.head?.header.fork;
     const claims = Object.entries(fork?.replaces ?? {});
+    // An idle store adds its next segment only after a while.
+    const mayRun = (name: string): boolean => !fork?.isUntouched && running.includes(name);
     const isSuccessor =
-      claims.length > 0 && claims.every(([name, end]) => (ends[name] ?? end) === end);
-    if (!isSuccessor && fork?.isUntouched) untouched.add(archive.name);
-    if (isSuccessor && contents.spans.length > 0) for (const [name] of claims) replaced.add(name);
+      claims.length > 0 &&
+      claims.every(([name, end]) => (ends[name] ?? end) === end && !mayRun(name));
+    if (!isSuccessor) {
+      if (fork?.isUntouched) untouched.add(branch.archive.name);
+    } else if (branch.contents.spans.length === 0) unfinished.push(branch);
+    else for (const [name] of claims) replaced.add(name);
   }
-  return { replaced, untouched };
+  return { replaced, untouched, unfinished };
 }
 
 /** A damaged branch counts: it may be the one with the newest writes. */
@@ -111,11 +125,18 @@ export function hasData({ contents }: Branch): boolean {
   return contents.spans.length > 0 || contents.damage !== null;
 }
 
+interface BranchChoice {
+  /** Null for the present. */
+  readonly atMs: number | null;
+  readonly name: string | undefined;
+  readonly nowMs: number;
+}
+
 /**
- * The branch with this name, or else the only one that was in use at `atMs`, which is null for the
- * present. Throws THEMIS_ARCHIVE_AMBIGUOUS and THEMIS_CONFIG_INVALID.
+ * The branch with this name, or else the only one that was in use at `atMs`.
+ * Throws THEMIS_ARCHIVE_AMBIGUOUS and THEMIS_CONFIG_INVALID.
  */
-export function chooseBranch(all: readonly Branch[], atMs: number | null, name?: string): Branch {
+export function chooseBranch(all: readonly Branch[], { atMs, name, nowMs }: BranchChoice): Branch {
   const main = must(all[0], 'every archive has the branch main');
   const branches = all.filter(hasData);
   const refusal = (what: string, listed: readonly Branch[]): string => {
@@ -128,7 +149,15 @@ export function chooseBranch(all: readonly Branch[], atMs: number | null, name?:
     throw invalid(refusal(`no branch ${JSON.stringify(name)}`, branches));
   }
   const timeMs = atMs ?? Number.POSITIVE_INFINITY;
-  const { replaced, untouched } = retiredAmong(all);
+  const { replaced, untouched, unfinished } = retiredAmong(all, nowMs);
+  for (const { archive, contents } of atMs === null ? unfinished : []) {
+    const backMs = contents.head?.header.fork?.rolledBackToMs;
+    if (backMs === undefined || replaced.has(archive.name)) continue;
+    const what =
+      `a store that was rolled back to ${timeText(backMs)}, and has not finished its first full ` +
+      'copy. Let that store run, or give that time as --at. Or take the history that it gave up';
+    throw new ThemisError('THEMIS_ARCHIVE_AMBIGUOUS', refusal(what, branches));
+  }
   const used = branches.filter(({ archive }) => !untouched.has(archive.name));
   const begun = used.filter(({ contents: { spans } }) => {
     return spans.length === 0 || spans.some(({ fromMs }) => fromMs <= timeMs);
@@ -158,7 +187,7 @@ export function branchText({ archive, contents: { head, spans } }: Branch): stri
 export async function expireBranches(own: ArchiveObjects, retentionMs: number, nowMs: number) {
   if ((await own.laterBranches()).length === 0) return;
   const branches = await readBranches(own);
-  const { replaced, untouched } = retiredAmong(branches);
+  const { replaced, untouched } = retiredAmong(branches, nowMs);
   for (const { archive, contents } of branches) {
     const { name } = archive;
     const header = contents.head?.header;

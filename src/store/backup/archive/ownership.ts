@@ -15,6 +15,7 @@ import {
   appendSegment,
   type ReplayRoute,
   readHead,
+  seemsRunning,
 } from './segments.js';
 import { type ArchivedStore, logsOf } from './store-cuts.js';
 import { advanced } from './timeline.js';
@@ -41,12 +42,6 @@ export async function requireOwner(main: ArchiveObjects, head: ArchiveSegment | 
 
 export function fenced({ location }: ArchiveObjects, what: string): ThemisError {
   return new ThemisError('THEMIS_ARCHIVE_FENCED', `The archive ${location} ${what}.`);
-}
-
-/** Whether the writer of the newest segment has not closed, and is not overdue with the next. */
-export function seemsRunning({ header }: ArchiveSegment, nowMs: number, graceMs: number): boolean {
-  const { dueMs = limits.archiveIdleMs, timeMs, shards } = header;
-  return shards.length > 0 && dueMs > 0 && nowMs < timeMs + dueMs + graceMs;
 }
 
 /**

@@ -13,6 +13,7 @@
  * A *chain* is a run of segments without lost changes between them. In an archive of format 1, a
  * segment may lack all optional fields but `restored`.
  */
+import { limits } from '../../../runtime/config/index.js';
 import { floorOf } from '../../../storage/state/index.js';
 import type { ObjectWrite } from './archive-objects.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
@@ -21,8 +22,10 @@ import type { Timeline } from './timeline.js';
 
 /** How a branch relates to those before it. */
 export interface Fork {
-  /** By branch, the fingerprint of its newest segment when the store was restored or recovered. */
+  /** By branch, the fingerprint of its newest segment when the store was restored, recovered or moved. */
   readonly replaces: Readonly<Record<string, string>>;
+  /** The restore point of a restored store, unless that was the end of its branch. */
+  readonly rolledBackToMs?: number | undefined;
   /** Whether another branch has all writes of the store. */
   readonly isUntouched: boolean;
 }
@@ -103,6 +106,12 @@ export type WholeSegment = ArchiveSegment & { readonly commands: Buffer };
 
 export function floorIn({ floor }: ArchiveHeader): number {
   return floorOf(floor === null ? undefined : Buffer.from(floor, 'base64'));
+}
+
+/** Whether the writer of the newest segment has not closed, and is not overdue with the next. */
+export function seemsRunning({ header }: ArchiveSegment, nowMs: number, graceMs: number): boolean {
+  const { dueMs = limits.archiveIdleMs, timeMs, shards } = header;
+  return shards.length > 0 && dueMs > 0 && nowMs < timeMs + dueMs + graceMs;
 }
 
 /** The segments after the base, up to `last`. */

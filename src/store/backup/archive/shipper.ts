@@ -121,9 +121,9 @@ export class Shipper {
   async begin(cut: CutVersions, isUnused: boolean): Promise<void> {
     const { histories, sharesWrites, record } = this.#deps;
     if (record !== null) {
-      const { replaces = {}, points } = record;
+      const { replaces = {}, rolledBackToMs, points } = record;
       const isUntouched = points !== undefined && !(await histories.hasWritesAfter(points));
-      this.#fork = { replaces: this.#fork?.replaces ?? replaces, isUntouched };
+      this.#fork = { replaces: this.#fork?.replaces ?? replaces, rolledBackToMs, isUntouched };
     }
     if (isUnused) this.#unused = 'opening';
     const starts = Array.from(cut.versions, async ([group, version]) => {

@@ -26,11 +26,21 @@ export class ArchiveNote {
 
   /** The archive's location. Null without a note, in a copy, and if the note is damaged. */
   read(): string | null {
+    const note = this.#parsed();
+    return note?.isOwn ? note.archive : null;
+  }
+
+  /** Whether the folder was copied or moved since it last ran with an archive. */
+  isCopied(): boolean {
+    return this.#parsed()?.isOwn === false;
+  }
+
+  #parsed() {
     const bytes = unlessRefused(() => readSmallFile(nodeFileSystem(), this.path));
     if (bytes === null) return null;
     try {
       const { folder, archive } = JSON.parse(bytes.toString());
-      return folder === canonicalPath(this.#folder) ? String(archive) : null;
+      return { isOwn: folder === canonicalPath(this.#folder), archive: String(archive) };
     } catch {
       return null;
     }

@@ -1,7 +1,7 @@
 /** themis archive status and verify. */
 import { usageError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
-import { keepProcessAlive } from '../../../runtime/io/index.js';
+import { keepProcessAlive, nodeClock } from '../../../runtime/io/index.js';
 import {
   type ArchiveObjects,
   branchText,
@@ -43,7 +43,8 @@ export async function withArchive<T>(
 
 async function chosenBranch({ settings }: CommandContext, whole: ArchiveObjects) {
   const all = await readBranches(whole);
-  const chosen = chooseBranch(all, null, settings.text('branch') ?? undefined);
+  const name = settings.text('branch') ?? undefined;
+  const chosen = chooseBranch(all, { atMs: null, name, nowMs: nodeClock().wallMs() });
   return { ...chosen, others: all.filter((one) => one !== chosen && hasData(one)) };
 }
 

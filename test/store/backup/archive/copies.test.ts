@@ -1,6 +1,6 @@
 /** Of several copies of a store, each continuation is archived in a branch of its own. */
 // long: each case archives a store and its copies
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
@@ -28,11 +28,17 @@ import {
 
 const stateOf = ({ archiver }: Stepped) => archiver.status().state;
 
+/** A copy that cannot know it, like one that has the path of its original in a container. */
+function copyUnseen(from: string, to: string): void {
+  cpSync(from, to, { recursive: true });
+  rmSync(`${to}/archive.json`);
+}
+
 /** The store `db`, which runs, and its folder `copy` from before. */
 async function withCopy(at: (name: string) => string, options = {}): Promise<Stepped> {
   const archive = at('archive');
   await (await Stepped.open(at('db'), { archive, isEmbedded: true }, options)).close();
-  cpSync(at('db'), at('copy'), { recursive: true });
+  copyUnseen(at('db'), at('copy'));
   return Stepped.open(at('db'), { archive }, options);
 }
 
@@ -98,7 +104,7 @@ test('a copy that ships the writes of a crashed store does not fence it', () =>
     await crashed.archiver.abort();
     await writeAll(crashed, { a: '1', b: '2' });
     await crashed.store.close();
-    cpSync(at('db'), at('same'), { recursive: true });
+    copyUnseen(at('db'), at('same'));
     await (await Stepped.open(at('same'), { archive })).close();
     const original = await Stepped.open(at('db'), { archive });
     await writeAll(original, { c: '3' });
@@ -243,7 +249,7 @@ for (const kind of ['probe', 'expiry'] as const) {
       await first.store.put(bytes('n'), bytes('1'));
       await upkeep(first, 'first', kind);
       await first.close();
-      cpSync(at('db'), at('equal'), { recursive: true });
+      copyUnseen(at('db'), at('equal'));
       const equal = await Stepped.open(at('equal'), { archive });
       for (const key of 'abc') await upkeep(equal, key, kind);
       await equal.close();
@@ -352,6 +358,90 @@ test('a restored store replaces the former one once it runs with the archive', (
     await heir.store.put(bytes('n'), bytes('new'));
     await heir.close();
     assert.equal(await stateAt(archive, null), { n: 'new' });
+  }));
+
+/** A store `db` that has shipped a write and closed, and its copy under another path. */
+async function closedWithCopy(at: (name: string) => string): Promise<number> {
+  const original = await Stepped.open(at('db'), { archive: at('archive') });
+  await writeAll(original, { n: 'real' });
+  const timeMs = await original.step();
+  await original.close();
+  cpSync(at('db'), at('copy'), { recursive: true });
+  return timeMs;
+}
+
+test('the retention of a copy removes no restore point of its original', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const timeMs = await closedWithCopy(at);
+    let nowMs = timeMs;
+    for (const [name, own] of [
+      ['copy', { archiveRetentionSeconds: 10 }],
+      ['db', {}],
+    ] as const) {
+      const stepped = await Stepped.open(at(name), { archive, ...own }, {}, nowMs);
+      for (let round = 0; round < 3; round++) {
+        await settled(stepped);
+        if (name === 'db') await writeAll(stepped, { n: `${round}` });
+      }
+      nowMs = await stepped.step();
+      await stepped.close();
+      if (name === 'copy') nowMs = timeMs + 1_000;
+    }
+    assert.equal(await stateAt(archive, timeMs - 1, { branch: 'main' }), { n: 'real' });
+  }));
+
+test('a moved store is followed, until the store that it was copied from runs', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const timeMs = await closedWithCopy(at);
+    const moved = await Stepped.open(at('copy'), { archive }, {}, timeMs + 1_000);
+    await writeAll(moved, { n: 'moved' });
+    await moved.close();
+    assert.equal(await stateAt(archive, null), { n: 'moved' });
+    assert.equal(await stateAt(archive, timeMs - 1), { n: 'real' });
+    await (await Stepped.open(at('db'), { archive }, {}, timeMs + 2_000)).close();
+    assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+  }));
+
+for (const isSeen of [true, false]) {
+  test(`a copy that writes does not pass for its idle original, seen: ${isSeen}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const timeMs = await closedWithCopy(at);
+      if (!isSeen) rmSync(at('copy/archive.json'));
+      const original = await Stepped.open(at('db'), { archive }, {}, timeMs + 60_000);
+      const copy = await Stepped.open(at('copy'), { archive }, {}, timeMs + 61_000);
+      await writeAll(copy, { n: 'staging' });
+      await copy.close();
+      if (isSeen) assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+      await settled(original);
+      await original.close();
+      assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+    }));
+}
+
+test('a rollback that has no base yet is not undone by the next restore', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const former = await Stepped.open(at('db'), { archive });
+    await writeAll(former, { n: 'right' });
+    const atMs = await former.step();
+    await writeAll(former, { n: 'undone' });
+    const laterMs = await former.step();
+    await former.close();
+    const rollBack = async (name: string): Promise<void> => {
+      const point = await restorePointAt(await openArchive(archive), { atMs, range: null });
+      await restoreFrom(point.source, at(name), { store: small, beforeFinish: point.beforeFinish });
+      await (await Stepped.open(at(name), { archive }, {}, laterMs + 1_000)).close();
+    };
+    await rollBack('killed');
+    const [branch] = readdirSync(at('archive/branches'));
+    rmSync(at(`archive/branches/${branch}/bases`), { recursive: true });
+    assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+    assert.equal(await stateAt(archive, null, { branch: 'main' }), { n: 'undone' });
+    await rollBack('again');
+    assert.equal(await stateAt(archive, null), { n: 'right' });
   }));
 
 test('archives, URLs and backups are not taken for each other', () =>
