@@ -31,6 +31,7 @@ import { OwnProgress } from './writer-progress.js';
 
 export interface ArchiveWriterDeps extends JobDeps {
   readonly store: ArchivedStore;
+  readonly folder: string;
   readonly kernel: Kernel;
   readonly term: number;
   /** Whether this process still leads in that term. */
@@ -322,7 +323,7 @@ export class ArchiveWriter {
       return this.#attach();
     }
     await this.#deps.attached();
-    const author = { owner, writer: this.#id, term };
+    const author = { owner, folder: this.#deps.folder, writer: this.#id, term };
     // A job that was running may have ended with a base that the list lacks.
     if (job === null) await this.keeper.load(archive, bases, head);
     if (isEndLost) {

@@ -91,6 +91,7 @@ export class Archiver implements RunningArchive {
   readonly backpressure: Backpressure;
   readonly #asked: AskedProgress;
   readonly #deps: AccessDeps;
+  readonly #folder: string;
   readonly #options: ArchiveOptions;
   /** Null if the archive's objects are injected. */
   readonly #note: ArchiveNote | null;
@@ -150,6 +151,7 @@ export class Archiver implements RunningArchive {
     deps: AccessDeps,
   ) {
     this.#deps = deps;
+    this.#folder = folder;
     this.#options = options;
     this.#note = deps.objects === undefined ? new ArchiveNote(folder) : null;
     this.backpressure = new Backpressure(deps, options.snapshotLogBytes ?? limits.snapshotLogBytes);
@@ -520,6 +522,7 @@ export class Archiver implements RunningArchive {
       kernel: loadKernel({ force: kernel }).kernel,
       events,
       store: store(),
+      folder: this.#folder,
       term,
       leads: () => subject.term() === term,
       signal: this.#stop.signal,

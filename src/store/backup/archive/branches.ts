@@ -141,7 +141,7 @@ export function chooseBranch(all: readonly Branch[], { atMs, name, nowMs }: Bran
   const branches = all.filter(hasData);
   const refusal = (what: string, listed: readonly Branch[]): string => {
     const list = listed.map(branchText).join('; ');
-    return `The archive ${main.archive.location} has ${what}. Give --branch with one of: ${list}.`;
+    return `The archive ${main.archive.location} has ${what}. Run the command with --branch and one of: ${list}.`;
   };
   if (name !== undefined) {
     const named = all.find(({ archive }) => archive.name === name);
@@ -180,7 +180,8 @@ export function branchText({ archive, contents: { head, spans } }: Branch): stri
   const [first, last] = [spans[0], spans.at(-1)];
   if (!head || !first || !last) return `${archive.name} (damaged)`;
   const times = `${timeText(first.fromMs)} to ${timeText(last.toMs)}`;
-  return `${archive.name} (store ${head.header.owner}, ${times})`;
+  const { owner, folder } = head.header;
+  return `${archive.name} (store ${owner}${folder === undefined ? '' : ` in ${folder}`}, ${times})`;
 }
 
 /** Removes the replaced and untouched branches whose newest restore point is past the retention. */

@@ -84,6 +84,7 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
       ...header,
       ...course,
       owner,
+      folder: undefined,
       writer: 'restore',
       term: 0,
       dueMs: 0,

@@ -35,6 +35,8 @@ export interface ArchiveHeader extends Timeline {
   /** The id of the store. `fenced` lists the stores that restores have replaced in this branch. */
   readonly owner: string;
   readonly fenced: readonly string[];
+  /** The writer's folder, by which an operator tells copies apart. */
+  readonly folder?: string | undefined;
   /**
    * The last restore that took over the branch: the restored time, and the segment that it wrote.
    * `loss` is that of the restored store (lineage.ts), if it was recorded.

@@ -45,7 +45,7 @@ export interface ShipperDeps {
   readonly sharesWrites: boolean;
   /** Whether the chain has a base by now. */
   readonly hasBase: () => boolean;
-  readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
+  readonly author: Pick<ArchiveHeader, 'owner' | 'folder' | 'writer' | 'term'>;
   readonly retentionMs: number;
   /** Null if the store has never left the branch `main`. */
   readonly record: BranchRecord | null;
