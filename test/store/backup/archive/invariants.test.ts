@@ -258,7 +258,7 @@ test('a restore only reads, and lists the branches if two stores have gone on', 
     assert.equal(await stateAt(archive, null), { n: '2' }, 'the drill has no write yet');
     await put(drill, 'n', 'fixture');
     await Promise.all([drill.close(), running.close()]);
-    const listing = /--branch with one of: main \(store \w+, .*\); \w{12} \(/;
+    const listing = /--branch and one of: main \(store \w+ in .*\); \w{12} \(/;
     for (const { err } of [await restore('new'), await run('archive', 'status', archive)]) {
       assert.match(err.replace(/\s+/g, ' '), listing);
     }
