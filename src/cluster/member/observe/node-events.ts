@@ -97,7 +97,8 @@ export class NodeEvents {
     this.#claimant = clusterId;
     const message =
       `Another cluster, ${clusterId}, lists ${address} as its node ${listed.node}, so its ` +
-      'clients may come here. To replace that node, start on an empty folder with its peers.';
+      'clients may come here. If that is a rehearsal, do nothing. Only if this node belongs to ' +
+      'that cluster and its data is not needed, start it on an empty folder with those peers.';
     this.#events.record('error', 'address claimed', message, { cluster: clusterId });
   }
 

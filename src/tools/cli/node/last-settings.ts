@@ -3,8 +3,15 @@
  * configuration file that every other source overrides.
  */
 import { join } from 'node:path';
+import type { NodeOptions } from '../../../cluster/member/index.js';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
+import {
+  type FileSystem,
+  isSameFolder,
+  readSmallFile,
+  unlessRefused,
+} from '../../../runtime/io/index.js';
+import { identityName } from '../../../store/core/index.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
 
@@ -42,6 +49,35 @@ function readKept(fileSystem: FileSystem, path: string): SettingsFile['values'] 
     const advice = 'Correct it, or start with --forget-settings and give all settings again';
     throw new ThemisError('THEMIS_CONFIG_INVALID', `${messageOf(error)}. ${advice}`, error);
   }
+}
+
+/**
+ * Throws THEMIS_FOLDER_FOREIGN for a copy that would run beside its original. Its cluster would take
+ * that for a change of address, and a majority of such copies would become the cluster.
+ */
+export function refuseCopyBeside(fileSystem: FileSystem, start: NodeOptions): void {
+  const { directory } = start;
+  const path = settingsPath(directory);
+  if (fileSystem.stat(path)?.kind !== 'file') return;
+  let last: SettingsFile['values'];
+  try {
+    last = readSettingsFile(fileSystem, path).values;
+  } catch {
+    // Only a start with --forget-settings gets here with a damaged file.
+    return;
+  }
+  const { dir: original, advertise, listen } = last;
+  if (typeof original !== 'string' || isSameFolder(fileSystem, original, directory)) return;
+  if ((start.advertise ?? start.listen) === (advertise ?? listen)) return;
+  const [own, other] = [directory, original].map((folder) => {
+    return unlessRefused(() => readSmallFile(fileSystem, join(folder, identityName)));
+  });
+  if (!own || !other || !own.equals(other)) return;
+  const message =
+    `${directory} is a copy of the node in ${original}, and would take its place in the cluster. ` +
+    'To make a cluster of its own, run "themis cluster recover" on the copy. ' +
+    'To move the node, remove or rename the original folder first.';
+  throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
 }
 
 /** Saves the `moved` addresses, if the folder has saved settings with different ones. */

@@ -24,7 +24,7 @@ import { untilSignal } from '../common/with-store.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { failoverOptions } from './failover-flags.js';
-import { keepMove, keepSettings } from './last-settings.js';
+import { keepMove, keepSettings, refuseCopyBeside } from './last-settings.js';
 import { httpAddress, nodeOptions } from './options.js';
 import { type ServiceManager, serviceManager } from './service-manager.js';
 
@@ -41,6 +41,7 @@ export async function run(context: CommandContext): Promise<void> {
   };
   const onEvent = (event: ThemisEvent): void => reportEvent(report, event);
   const options = { ...nodeOptions(context), callFailed, onEvent };
+  refuseCopyBeside(environment.fileSystem, options);
   const address = httpAddress(context);
   const drainMs = must(settings.number('drainSeconds'), '--drain-seconds has a default') * 1000;
   const asked = untilSignal(context.signal).then(() => {
@@ -91,6 +92,7 @@ export async function run(context: CommandContext): Promise<void> {
 function remember({ environment, settings }: CommandContext, options: NodeOptions, access: object) {
   const { directory, zone, leadLast, announce, engine } = options;
   keepSettings(environment.fileSystem, directory, {
+    dir: directory,
     ...access,
     announce,
     ...Object.fromEntries(archiveOptionNames.map((name) => [name, engine?.[name]])),
