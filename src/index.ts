@@ -8,7 +8,14 @@
 export { type ConnectOptions, connect } from './api/client/index.js';
 export {
   type Change,
+  type CheckedOperations,
   type Commit,
+  type CommitIncrement,
+  type CommitKeyOperation,
+  type CommitOperation,
+  type CommitOptions,
+  type CommitResult,
+  type CommitTarget,
   type CompactOptions,
   type CountOptions,
   type EntryOptions,
@@ -17,6 +24,7 @@ export {
   type LeaseOptions,
   type MemoryOptions,
   type NestedSublevels,
+  type OperationFor,
   open,
   openMemory,
   type ProgressOptions,
@@ -85,6 +93,7 @@ export {
   type QueryOptions,
   type QueryPage,
   type RecordEntry,
+  type RecordOperation,
   type RecordQueries,
   type RecordWriteOptions,
   type StandardSchema,
@@ -118,6 +127,7 @@ export type {
   TransactionStatus,
 } from './protocols/transaction/index.js';
 export {
+  type CommitRefusal,
   type ErasureCause,
   type ErasureHold,
   type ErrorCode,

@@ -163,8 +163,8 @@ const leases: readonly ChaosBug[] = [
   {
     name: 'chaos: a delete ignores its lease',
     file: 'src/api/level/conditional-writes.js',
-    find: 'for (const fence of fences)',
-    replace: `for (const fence of operations.some(({ type }) => type === 'put') ? fences : [])`,
+    find: 'this.write = write;',
+    replace: `this.write = write.operations.some(({ type }) => type === 'put') ? write : { ...write, fences: [] };`,
     words: 'no-faults',
     checks: ['leases'],
   },
@@ -317,7 +317,7 @@ const queue: readonly ChaosBug[] = [
   {
     name: 'chaos: an ended job leaves its data behind',
     file: 'src/modules/queue/job-store.js',
-    find: 'writes.push(data.del([id]));',
+    find: 'writes.push({ level: data, key: [id] });',
     replace: ';',
     words: 'no-faults',
     checks: ['queue'],

@@ -1,7 +1,8 @@
-/** Bugs in the conditional writes and increments that leaders check. */
+/** Bugs in the commands that leaders decide. */
 import type { Edit, PlantedBug } from './run-planted.js';
 
 const leader = 'src/cluster/replica/shards/leader-commands.js';
+const shard = 'src/store/core/shard-commands.js';
 const sender = 'src/cluster/router/command-sender.js';
 const test = 'test/simulation/nodes/commands.test.js';
 
@@ -29,24 +30,24 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader refuses a command without confirming its leadership',
-    file: leader,
-    find: '[committed, shard.confirm()]',
-    replace: '[committed]',
+    file: shard,
+    find: '[committed, shard.confirm(),',
+    replace: '[committed,',
     test,
     expects: 'a deposed leader refuses no write',
   },
   {
     name: 'a leader refuses a command for a value that is only proposed',
-    file: leader,
-    find: '[committed, shard.confirm()]',
-    replace: '[shard.confirm()]',
+    file: shard,
+    find: '[committed, shard.confirm(),',
+    replace: '[shard.confirm(),',
     test,
     expects: 'a refusal waits for the commit',
   },
   {
     name: 'a waiting command is proposed after its session was closed',
     file: leader,
-    find: 'throw sessionClosed();',
+    find: 'throw writeConflict();',
     replace: ';',
     test,
     expects: 'a command that arrives after its session was attached',
@@ -61,8 +62,8 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a command that has waited for a lock is not checked again',
-    file: leader,
-    find: 'checkUnchanged();',
+    file: shard,
+    find: 'checkUnchanged?.();',
     replace: '',
     test,
     expects: 'increments that wait for a turn',

@@ -38,14 +38,14 @@ export const immediateBugs: readonly PlantedBug[] = [
   },
   {
     name: 'immediate: a condition holds for any version',
-    file,
-    find: 'shard.versionNear(key, this.#hasExpired) !== version',
-    replace: '(shard.versionNear(key, this.#hasExpired) === 0) !== (version === 0)',
+    file: 'src/store/writes/steps.js',
+    find: 'version !== step.version',
+    replace: '(version === 0) !== (step.version === 0)',
     ...history,
   },
   {
     name: 'immediate: a conditional write overtakes an earlier call',
-    file: 'src/api/level/store-level.js',
+    file: 'src/api/level/conditional-writes.js',
     find: ' && store.order.isNext(keysOf(operations))',
     replace: '',
     ...programs,

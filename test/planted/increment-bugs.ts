@@ -26,7 +26,14 @@ export const incrementBugs: readonly PlantedBug[] = [
   {
     name: 'increment: an overflow of one call refuses its whole group',
     file,
-    find: "outcome === 'overflow' && some.length > 1",
+    find: "outcome.reason !== 'not-integer' && some.length > 1",
+    replace: 'false',
+    ...promise('shared', 'a sum beyond the safe integers'),
+  },
+  {
+    name: 'increment: a group hides the overflow of a partial sum',
+    file,
+    find: 'highest > total',
     replace: 'false',
     ...promise('shared', 'a sum beyond the safe integers'),
   },
@@ -39,9 +46,9 @@ export const incrementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'increment: the next owner repeats one whose answer was lost',
-    file: 'src/network/session/serve-store.js',
-    find: 'immediate.increment(increment, beside)',
-    replace: 'immediate.increment(increment)',
+    file: 'src/network/session/shared-link.js',
+    find: 'steps.concat(receipt)',
+    replace: 'steps',
     test: 'test/network/session/takeover.test.js',
     expects: 'an increment whose answer is lost returns its own sum',
   },

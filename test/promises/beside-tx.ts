@@ -119,6 +119,7 @@ export const besideTx: Topic = {
       () => db.putStream(b, chunks('v')),
       () => db.update(a, () => 'beside'),
       () => db.increment(a),
+      () => db.commit([{ type: 'increment', key: a }]),
       () => db.transaction((tx) => tx.put(b, 'v')),
       () => db.saga('any', null, { id: a }),
       () => sublevel.put('k', 'v'),

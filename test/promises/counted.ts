@@ -40,6 +40,7 @@ const rows: Readonly<Record<string, Row>> = {
   'transaction that only reads': [(db, [a]) => db.transaction((tx) => tx.get(a)), 't', 'r'],
   update: [(db, [a]) => db.update(a, () => 'w'), 't', 'rt'],
   increment: [(db, [a]) => db.increment(`${a}+`), 'w'],
+  commit: [(db, [a]) => db.commit([put(a)]), 't'],
 };
 
 /** The owner of a shared store counts as a plain store does, except for these. */

@@ -116,6 +116,8 @@ export const increments: Topic = {
     }
     const [low, zero, high] = await all([0, max, max].map((by) => db.increment(a, by)));
     assert.equal([low, zero, high], [-max, 0, max]);
+    const mixed = [-1, 2, -2].map((by) => outcome(db.increment(a, by)));
+    assert.equal(await all(mixed), ['ok', 'THEMIS_INTEGER_OVERFLOW', 'ok']);
     await db.put(a, `${max + 2}`);
     const { code, message } = await errorOf(db.increment(a, -9));
     assert.equal([code, message.includes(a)], ['THEMIS_INTEGER_OVERFLOW', true]);

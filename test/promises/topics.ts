@@ -8,6 +8,7 @@ import { callOrder } from './call-order.js';
 import { client, outages } from './client.js';
 import { collectionPages, expiringPages } from './collection-pages.js';
 import { collections } from './collections.js';
+import { commits } from './commits.js';
 import { counted } from './counted.js';
 import { differences } from './differences.js';
 import { durability } from './durability.js';
@@ -41,6 +42,7 @@ const sideBySide = [
   'transactions',
   'versions',
   'increments',
+  'commits',
   'call order',
   'options',
   'mistakes',
@@ -68,6 +70,7 @@ export const topics = Object.entries({
   'beside tx': besideTx,
   versions,
   increments,
+  commits,
   leases,
   'call order': callOrder,
   isolation,

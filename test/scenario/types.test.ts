@@ -277,4 +277,50 @@ test('collections and modules infer their types, under the strictest options', (
   );
 });
 
+const commits = `
+  import { type Collection, type CommitOperation, open, typed } from 'themis-engine';
+  import { openQueue } from 'themis-engine/queue';
+  interface User { id: number; role?: 'admin' | 'guest'; tags?: string[] }
+  const db = await open('./data');
+  const sublevel = db.sublevel<[string], number>('n', { keyEncoding: 'tuple' });
+  const collection = await db.collection('users', { schema: typed<User>(), key: ['id'] });
+  const anyUsers: Collection<User> = collection;
+  const queue = openQueue<{ to: string }>(db, 'mails');
+  const entry = await db.getEntry('a');
+  const { sums } = await db.commit([
+    { type: 'check', key: 'a', ifVersion: entry?.version, ifAbsent: !entry },
+    { type: 'increment', sublevel, key: ['ada'], by: 2, max: 10, ttlMs: 5 },
+    { type: 'put', key: 'b', value: { any: 1 }, valueEncoding: 'json' },
+    { type: 'put', collection, value: { id: 1, role: 'admin', tags: ['x'] }, ifAbsent: true },
+    { type: 'del', collection: anyUsers, key: [2] },
+    { type: 'add', queue, data: { to: 'ada' }, delayMs: 5 },
+  ]);
+  sums[1].toFixed();
+  // @ts-expect-error Only an increment has a sum.
+  sums[0].toFixed();
+  const listed: CommitOperation[] = [{ type: 'del', key: 'a' }];
+  listed.push({ type: 'put', collection, value: { id: 1 } });
+  const some: (number | undefined)[] = (await db.commit(listed)).sums.slice();
+  const mapped = await db.commit(['a'].map((key) => ({ type: 'increment' as const, key })));
+  mapped.sums.map((sum) => sum.toFixed());
+  // @ts-expect-error The values of this sublevel are numbers.
+  await db.commit([{ type: 'put', sublevel, key: ['a'], value: '7' }]);
+  // @ts-expect-error The keys of the database are strings.
+  await db.commit([{ type: 'increment', key: 7 }]);
+  // @ts-expect-error A check has a condition.
+  await db.commit([{ type: 'check', key: 'a' }]);
+  // @ts-expect-error A user has an id.
+  await db.commit([{ type: 'put', collection, value: { role: 'admin' } }]);
+  // @ts-expect-error No user has that role.
+  await db.commit([{ type: 'put', collection, value: { id: 5, role: 'root' } }]);
+  // @ts-expect-error The key is a number.
+  await db.commit([{ type: 'del', collection, key: ['1'] }]);
+  // @ts-expect-error The address is a string.
+  await db.commit([{ type: 'add', queue, data: { to: 1 } }]);
+`;
+
+test('a commit ties keys, records and jobs to their targets', () => {
+  assert.is(compile({ 'commits.mts': commits }), '');
+});
+
 test.run();

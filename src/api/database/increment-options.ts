@@ -42,9 +42,14 @@ export function checkIncrement(
   checkAmount(by);
   const options = callOptions.increment.check(given, isHooked(from as AnyLevel));
   const level = levelIn(from, options);
-  const encoding = level.valueEncoding(options.valueEncoding as 'utf8');
+  return { options, level, asValue: counterForm(level, options.valueEncoding) };
+}
+
+/** Gives a sum the form of the encoding's values. Throws THEMIS_CONFIG_INVALID. */
+export function counterForm(level: AnyLevel, valueEncoding: unknown): (sum: number) => unknown {
+  const encoding = level.valueEncoding(valueEncoding as 'utf8');
   const asValue = counterForms.get((builtInOf(encoding) ?? encoding).name);
-  if (asValue !== undefined) return { options, level, asValue };
+  if (asValue !== undefined) return asValue;
   throw invalid(
     `increment stores decimal digits, which the value encoding ${encoding.commonName} does not ` +
       "read as a number. Give { valueEncoding: 'json' } here and to the reads of the key.",

@@ -4,6 +4,18 @@
  */
 export { attach } from './attach.js';
 export type { Unattached } from './attached-store.js';
+export {
+  type CheckedOperations,
+  type CommitIncrement,
+  type CommitKeyOperation,
+  type CommitOperation,
+  type CommitOptions,
+  type CommitResult,
+  type CommitTarget,
+  commitPart,
+  type ModulePart,
+  type OperationFor,
+} from './commit-types.js';
 export { backUpStoppedNode, readStoppedNode, storeOf } from './copied-store.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type {
@@ -23,10 +35,10 @@ export {
   type WithoutValues,
   watchCheck,
 } from './open-watch.js';
-export { callInOrder, type KeyedWrite, ofOrderedCall } from './ordered-call.js';
-export { type CallbackPlan, callbackPlan } from './planned-callback.js';
+export { callInOrder, type KeyedWrite, ofOrderedCall, type WritePlan } from './ordered-call.js';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.js';
 export { RemoteThemis } from './remote-themis.js';
+export type { ProgressOptions, RepairOptions } from './repair-methods.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
 export {
@@ -35,11 +47,10 @@ export {
   type SublevelMethods,
   type SublevelOf,
 } from './sublevel.js';
+export { defaultTtl } from './sublevel-lifetimes.js';
 export {
   entryUsage,
   openFolder,
-  type ProgressOptions,
-  type RepairOptions,
   Themis,
 } from './themis.js';
 export type {

@@ -7,24 +7,28 @@
  * latches the key of its group instead, until it has latched its own keys. Later writes of the
  * group queue for that latch, so all latch their keys in call order, and then run side by side.
  *
- * A write with a plan that waits for no earlier call is proposed within its call, without a latch.
+ * A write with a plan is a command. It needs no latch if the store proposes it within its call.
  */
 
 import { readingWork } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { isKeyList, type WriteOrder } from '../../store/writes/index.js';
+import {
+  isKeyList,
+  type PlanGet,
+  runOwnTransaction,
+  type WriteOrder,
+} from '../../store/writes/index.js';
 import {
   type AnyLevel,
   abortable,
   checkSignal,
+  type EncodedOperation,
   isListened,
   rootOf,
-  runOwnTransaction,
   type StoreLevel,
   writeEvents,
 } from '../level/index.js';
-import type { CallbackPlan } from './planned-callback.js';
 
 /** Key of the database's method that runs an OrderedCall. */
 export const inCallOrder = Symbol('inCallOrder');
@@ -38,6 +42,15 @@ export interface KeyedWrite {
   readonly bytes: number;
 }
 
+export interface WritePlan<T> {
+  /** The key that the write is about. */
+  readonly key: Uint8Array;
+  /** Throws the refusal of the write. Null if only a transaction can make the write. */
+  readonly compute: (
+    get: PlanGet,
+  ) => { readonly writes: readonly EncodedOperation[]; readonly result: T } | null;
+}
+
 export interface OrderedCall<Write extends KeyedWrite, T> {
   /**
    * A key that all writes name whose scopes may overlap. It lies in none of those scopes. Null if
@@ -47,8 +60,10 @@ export interface OrderedCall<Write extends KeyedWrite, T> {
   /** A promise must settle within a bounded time. */
   readonly write: Write | Promise<Write>;
   readonly signal: AbortSignal | undefined;
-  /** Does the same as `run`. */
-  readonly plan?: CallbackPlan<T> | undefined;
+  /** For the plan. `run` applies it itself. */
+  readonly lease?: unknown;
+  /** The plan of a write, if it has one that does the same as `run`. */
+  readonly planOf?: (write: Write) => WritePlan<T> | undefined;
   /** A long write calls `progressed` after each step, which keeps `close` waiting. */
   readonly run: (write: Write, progressed: () => void) => Promise<T>;
 }
@@ -61,13 +76,13 @@ export function callInOrder<Write extends KeyedWrite, T>(
   return (db as { [inCallOrder](given: typeof call): Promise<T> })[inCallOrder](call);
 }
 
-/** Whether the call would wait for no earlier one. */
-export function isNextCall<Write extends KeyedWrite, T>(
+/** The write of a call that would wait for no earlier one; otherwise null. */
+export function nextWrite<Write extends KeyedWrite, T>(
   order: WriteOrder,
   { group, write }: OrderedCall<Write, T>,
-): boolean {
-  if (write instanceof Promise || !isKeyList(write.scope)) return false;
-  return order.isNext(group === null ? write.scope : [group, ...write.scope]);
+): Write | null {
+  if (write instanceof Promise || !isKeyList(write.scope)) return null;
+  return order.isNext(group === null ? write.scope : [group, ...write.scope]) ? write : null;
 }
 
 export async function runOrdered<Write extends KeyedWrite, T>(

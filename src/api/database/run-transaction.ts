@@ -21,6 +21,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { excuse, kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { KeyEntry, PublicStore } from '../../store/contract/index.js';
+import { runOwnTransaction } from '../../store/writes/index.js';
 import {
   abortable,
   CallbackScope,
@@ -36,12 +37,10 @@ import {
   ownOptions,
   ownScope,
   readsBy,
-  runOwnTransaction,
   sendCommit,
 } from '../level/index.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
-import { type CallbackPlan, callbackPlan, writePlanned } from './planned-callback.js';
 import { type CallbackRun, soleUpdate, Transaction, wrappedCallback } from './transaction.js';
 import { type SoleUpdate, UpdateGroups, updatedKey } from './update-groups.js';
 
@@ -81,16 +80,13 @@ export function timedTransaction<K, V, T>(
 
 const updateGroups = new WeakMap<PublicStore, UpdateGroups>();
 
-/** Lets an update share its transaction with other updates of its key, and a plan spare it. */
+/** Lets an update share its transaction with other updates of its key. */
 function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const store = call.store();
   const update: SoleUpdate | undefined = Object(call.callback)[soleUpdate];
   const key = update === undefined ? null : updatedKey(update);
   checkWriteBeside(store.transactions, key === null ? [] : [{ key }]);
-  if (update === undefined || key === null) {
-    const plan: CallbackPlan<T> | undefined = Object(call.callback)[callbackPlan];
-    return (plan && writePlanned(call.db, call.clock, store, plan)) ?? runTransaction(call);
-  }
+  if (update === undefined || key === null) return runTransaction(call);
   const groups =
     updateGroups.get(store) ??
     new UpdateGroups(store, async (callback) => {

@@ -19,14 +19,15 @@ import type {
 } from '../../protocols/transaction/index.js';
 import { invalid, isThemisError } from '../../runtime/base/index.js';
 import { far } from '../../storage/state/index.js';
-import type {
-  BlobSource,
-  ImmediateWrites,
-  PublicStore,
-  WriteIfAtLeader,
-} from '../../store/contract/index.js';
+import type { BlobSource, PublicStore } from '../../store/contract/index.js';
 import type { StoreWatches } from '../../store/watch/index.js';
-import { isKeyList, notFound, type WriteOrder } from '../../store/writes/index.js';
+import {
+  type Commands,
+  isKeyList,
+  notFound,
+  type StoreCommand,
+  type WriteOrder,
+} from '../../store/writes/index.js';
 import { SublevelKeys } from './sublevel-keys.js';
 
 /** Has every member of T, also the optional ones. */
@@ -47,8 +48,7 @@ export function wholeStore(store: PublicStore): PublicStore {
 export function sublevelStore(store: PublicStore, sublevel: string): PublicStore {
   const keys = new SublevelKeys(sublevel);
   const { stored } = keys;
-  const { immediate, writeIfAtOwner, incrementAtLeader, space } = store;
-  const writeIfAtLeader = store.writeIfAtLeader?.bind(store);
+  const { space } = store;
   const getString = store.getString?.bind(store);
   const getEntry = store.getEntry?.bind(store);
   const getEach = store.getEach?.bind(store);
@@ -59,15 +59,7 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
     put: (key, value, hooks) => store.put(keys.written(key), value, hooks),
     delete: (key, hooks) => store.delete(keys.written(key), hooks),
     write: (operations, hooks) => store.write(keys.operations(operations), hooks),
-    immediate: immediate && immediateIn(keys, immediate),
-    writeIfAtOwner:
-      writeIfAtOwner &&
-      ((conditions, operations) =>
-        writeIfAtOwner.call(store, keys.operations(conditions), keys.operations(operations))),
-    writeIfAtLeader: writeIfAtLeader && writeIfIn(keys, writeIfAtLeader),
-    incrementAtLeader:
-      incrementAtLeader &&
-      ((one) => incrementAtLeader.call(store, { ...one, key: keys.written(one.key) })),
+    commands: commandsIn(keys, store.commands),
     putStream: (key, source, expiresMs) => store.putStream(keys.written(key), source, expiresMs),
     clear: (range, ...others) => store.clear(keys.range(range), ...others),
     getSync: (key, snapshot) => store.getSync(stored(key), snapshot),
@@ -109,13 +101,6 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
   });
   wholeStores.set(own, store);
   return own;
-}
-
-function writeIfIn(keys: SublevelKeys, writeIf: WriteIfAtLeader): WriteIfAtLeader {
-  return ({ conditions, operations }, ...others) => {
-    const [checked, written] = [keys.operations(conditions), keys.operations(operations)];
-    return writeIf({ conditions: checked, operations: written }, ...others);
-  };
 }
 
 /** The members that take no key. */
@@ -180,17 +165,14 @@ function orderIn(keys: SublevelKeys, order: WriteOrder): WriteOrder {
   });
 }
 
-function immediateIn(keys: SublevelKeys, immediate: ImmediateWrites): ImmediateWrites {
-  return view<ImmediateWrites>({
-    writeIf: (conditions, operations, onVersion) =>
-      immediate.writeIf(keys.operations(conditions), keys.operations(operations), onVersion),
-    writePlanned: (plan) =>
-      immediate.writePlanned((get) => {
-        const operations = plan((key) => get(keys.stored(key)));
-        return operations && keys.operations(operations);
-      }),
-    increment: (one) => immediate.increment({ ...one, key: keys.written(one.key) }),
-    commit: (operations, expiresMs) => immediate.commit(keys.operations(operations), expiresMs),
+function commandsIn(keys: SublevelKeys, commands: Commands): Commands {
+  const stored = (command: StoreCommand): StoreCommand => ({
+    ...command,
+    plan: (get) => keys.operations(command.plan((key, usual) => get(keys.stored(key), usual))),
+  });
+  return view<Commands>({
+    atOnce: (command) => commands.atOnce(stored(command)),
+    run: (command) => commands.run(stored(command)),
   });
 }
 

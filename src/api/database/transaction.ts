@@ -29,10 +29,9 @@ import {
   type StoreCursor,
 } from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
-import { type Lifetime, planIncrement } from '../../store/writes/index.js';
+import { asNoCounter, type Lifetime, planIncrement } from '../../store/writes/index.js';
 import {
   type AnyLevel,
-  asNoCounter,
   builtInOf,
   type CallbackScope,
   callOptions,
@@ -61,6 +60,7 @@ import type { EntryOptions, IncrementOptions, UpdateOptions, ValueEntry } from '
 import { checkIncrement, type IncrementArguments, withAmount } from './increment-options.js';
 import { type CountOptions, countKeys } from './range-methods.js';
 
+export const attemptOf = Symbol('attemptOf');
 export const readExpiry = Symbol('readExpiry');
 export const changedValue = Symbol('changedValue');
 export const soleUpdate = Symbol('soleUpdate');
@@ -261,6 +261,11 @@ export class Transaction<K = string, V = string> {
     const level: unknown = this.#level;
     if (!(level instanceof StoreLevel) || !this.#run.writes.isIdle) return false;
     return level[rangeQuery](query, visitor, this.#attempt);
+  }
+
+  /** @internal For `commit`, which reads stored keys. */
+  get [attemptOf](): Attempt {
+    return this.#attempt;
   }
 
   /** @internal For modules: the expiry of a stored key that was read, without the cost of `getEntry`. */

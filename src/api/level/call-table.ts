@@ -166,6 +166,16 @@ function plain(...names: string[]): CallRow {
   return { takes: named(...names, 'signal'), example: `{ ${names[0] ?? 'signal'}: … }` };
 }
 
+/** The fields of one operation of `commit`. No hook gets further ones. */
+function inCommit(example: string, ...names: string[]): CallRow {
+  return {
+    takes: named('type', 'key', 'sublevel', 'keyEncoding', ...names),
+    example,
+    refuses: refusing('give it to commit, after the operations', 'lease', 'signal'),
+    isStrict: true,
+  };
+}
+
 const rows = {
   read,
   /** Reads of the newest value: `getEntry`, `stat`, and the reads of a transaction. */
@@ -201,9 +211,26 @@ const rows = {
       ...write.foreign,
       ...refusing('increment always keeps the TTL of a value', 'keepttl'),
       ...refusing('give the amount as the second argument', 'by', 'amount', 'delta', 'step'),
-      ...refusing('a counter begins at 0, and update can bound it', 'initial', 'min', 'max'),
+      ...refusing('a counter begins at 0, and commit can bound it', 'initial', 'min', 'max'),
     },
   },
+  commit: {
+    takes: named('lease', 'signal'),
+    example: '{ signal }',
+    refuses: {
+      ...refusing('give it to each operation', ...operationOptions),
+      ...refusing('give it to each operation', 'sublevel', 'keyEncoding', 'valueEncoding'),
+      ...refusing('give a signal', 'timeoutMs'),
+    },
+    isStrict: true,
+  },
+  commitPut: inCommit("{ type: 'put', key, value }", 'value', 'valueEncoding', ...operationOptions),
+  commitDel: inCommit("{ type: 'del', key }", ...conditions),
+  commitCheck: inCommit("{ type: 'check', key, ifVersion }", ...conditions),
+  commitIncrement: inCommit(
+    "{ type: 'increment', key, by, max }",
+    ...['by', 'min', 'max', 'valueEncoding', ...lifetime],
+  ),
   putStream: {
     ...write,
     takes: { ...ofWrites, bytesMax: null },

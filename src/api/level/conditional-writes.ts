@@ -3,21 +3,26 @@
  * while a lease is held. A batch is written only if all of its conditions hold.
  */
 
-import { type Fence, readFence } from '../../protocols/leases/index.js';
-import {
-  type Attempt,
-  defaultBudget,
-  type OnVersion,
-  type TransactionOperation,
-  type Transactions,
-  type TransactionWork,
-  type VersionRead,
+import { brokenFence, checkHolders, type Fence } from '../../protocols/leases/index.js';
+import type {
+  Attempt,
+  OnVersion,
+  TransactionOperation,
+  VersionRead,
 } from '../../protocols/transaction/index.js';
-import { invalid, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, invalid, must, ThemisError } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
+import {
+  type BeforeSend,
+  type CommandOutcome,
+  keysOf,
+  type Step,
+  type StoreCommand,
+  type WriteHooks,
+} from '../../store/writes/index.js';
 import { isOptions, shown } from './call-options.js';
 import { quotedKey } from './key-text.js';
-import { type BeforeSend, noSignal, sendCommit } from './signals.js';
+import { noSignal, unlessNoSignal } from './signals.js';
 
 export interface WriteConditions {
   /** Writes only if the key has the value of this version. `undefined` is refused. */
@@ -76,39 +81,90 @@ export async function versionOfWrite<Options extends object>(
   return version;
 }
 
-/** Conditions that are read at once. More would delay the leader's heartbeats. */
-const conditionsAtOnce = 2_048;
+export interface ConditionalWrite {
+  readonly conditions: readonly VersionRead[];
+  readonly operations: readonly TransactionOperation[];
+  readonly fences: readonly Fence[];
+  readonly onVersion?: OnVersion | undefined;
+}
+
+/** Writes after the earlier calls on its keys, and before the later ones. Rejects as `writeUnder`. */
+export function writeInOrder(
+  store: PublicStore,
+  write: ConditionalWrite,
+  hooks: WriteHooks | undefined,
+  sending: BeforeSend,
+): Promise<void> {
+  const { operations, fences } = write;
+  // A signal may still stop the write after its call, and a lease may have to ask its arbiter.
+  const needsNoWait = sending === noSignal && hooks === undefined && fences.length === 0;
+  if (needsNoWait && store.order.isNext(keysOf(operations))) {
+    const command = new ConditionalCommand(write);
+    const proposed = store.commands.atOnce(command);
+    if (proposed !== null) return proposed.then(command.end);
+  }
+  const written = store.order.writeIf({ operations, hooks }, (own) => {
+    const ready = { ...write, operations: own as readonly TransactionOperation[] };
+    return run(store, new ConditionalCommand(ready, unlessNoSignal(sending), true));
+  });
+  return store.bounded?.(written, 'write') ?? written;
+}
 
 /**
  * Throws THEMIS_VERSION_CONFLICT when a condition does not hold, and THEMIS_FENCED; nothing is
  * written then. The caller must not reuse the buffers.
  */
-export async function writeUnder(
-  store: Pick<PublicStore, 'transactions' | 'arbitration' | 'writeIfAtLeader'>,
+export function writeUnder(
+  store: Pick<PublicStore, 'commands' | 'arbitration'>,
   conditions: readonly VersionRead[],
   operations: readonly TransactionOperation[],
   fences: readonly Fence[],
-  sending: BeforeSend = noSignal,
-  onVersion?: OnVersion,
 ): Promise<void> {
-  const { transactions, arbitration } = store;
-  // A fence may lie in another shard, and its lease has an arbiter to ask.
-  if (store.writeIfAtLeader !== undefined && fences.length === 0) {
-    const outcome = await store.writeIfAtLeader({ conditions, operations }, sending, onVersion);
-    if (outcome === 'written') return;
-    if (outcome !== null)
-      throw failed(must(conditions[outcome.at], 'it was sent'), outcome.version);
+  return run(store, new ConditionalCommand({ conditions, operations, fences }));
+}
+
+async function run(
+  { commands, arbitration }: Pick<PublicStore, 'commands' | 'arbitration'>,
+  command: ConditionalCommand,
+): Promise<void> {
+  const asked = checkHolders(arbitration, command.write.fences);
+  if (asked !== null) await asked;
+  command.end(await commands.run(command));
+}
+
+class ConditionalCommand implements StoreCommand {
+  readonly write: ConditionalWrite;
+  readonly wantsVersion: boolean;
+  readonly sending: BeforeSend | undefined;
+  readonly isLatched: boolean;
+  #steps: readonly Step[] = [];
+
+  constructor(write: ConditionalWrite, sending?: BeforeSend, isLatched = false) {
+    this.write = write;
+    this.wantsVersion = write.onVersion !== undefined;
+    this.sending = sending;
+    this.isLatched = isLatched;
   }
-  const run = async (attempt: Attempt): Promise<void> => {
-    for (const fence of fences) await readFence(attempt, arbitration, fence);
-    for (let at = 0; at < conditions.length; at += conditionsAtOnce) {
-      const some = conditions.slice(at, at + conditionsAtOnce);
-      await Promise.all(some.map((condition) => checkHolds(attempt, condition)));
-    }
+
+  readonly plan: StoreCommand['plan'] = (get) => {
+    const { conditions, operations, fences } = this.write;
+    const broken = brokenFence(fences, get);
+    const checks = conditions.map(({ key, version }): Step => ({ type: 'check', key, version }));
+    this.#steps = broken === null ? checks.concat(operations) : [broken];
+    return this.#steps;
   };
-  const commit = (attempt: Attempt) =>
-    sendCommit(sending, () => attempt.commit(operations, onVersion));
-  return runOwnTransaction(transactions, { run, commit });
+
+  /** Throws the refusal. */
+  readonly end = (outcome: CommandOutcome): void => {
+    assert(outcome.kind !== 'stale', 'the store corrects the assumptions of a plan');
+    if (outcome.kind === 'written') {
+      this.write.onVersion?.(outcome.version);
+      return;
+    }
+    const step = this.#steps[outcome.at];
+    if (step?.type === 'refuse') throw step.error;
+    throw failed(must(this.write.conditions[outcome.at], 'it was checked'), outcome.version);
+  };
 }
 
 /** Throws THEMIS_VERSION_CONFLICT unless the stored value has the version. */
@@ -126,33 +182,4 @@ export function versionConflict({ key, version }: VersionRead, state: string): T
   const expected = version === 0 ? 'none' : `version ${version}`;
   const message = `The key ${quotedKey(key)} ${state}, and the write expects ${expected}`;
   return new ThemisError('THEMIS_VERSION_CONFLICT', `${message}; read it again.`);
-}
-
-/**
- * Transactions behind calls that have no callback: `getEntry` and conditional writes.
- *
- * No callback can delay the reads, so a timeout while reading becomes THEMIS_UNAVAILABLE.
- */
-export async function runOwnTransaction<T>(
-  transactions: Transactions,
-  work: TransactionWork<T>,
-): Promise<T> {
-  let isReading = true;
-  const run = (attempt: Attempt): Promise<T> => {
-    isReading = true;
-    return work.run(attempt);
-  };
-  const commit = (attempt: Attempt): Promise<void> => {
-    isReading = false;
-    return work.commit(attempt);
-  };
-  try {
-    return await transactions.run({ ...work, run, commit }, defaultBudget);
-  } catch (error) {
-    if (!isReading || !isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
-    const message =
-      `A read had no answer within ${defaultBudget.timeoutMs} ms; nothing was written. Retry, or ` +
-      'bring nodes back.';
-    throw new ThemisError('THEMIS_UNAVAILABLE', message);
-  }
 }

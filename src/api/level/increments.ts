@@ -1,36 +1,26 @@
 /**
- * Sends the increments of one store. An increment takes the first way that can serve it:
+ * Sends the increments of one store as commands, in the order of their calls. An increment that is
+ * not proposed at once latches its key like a conditional write. Increments of a key that wait for
+ * the latch form a group, which is sent as one addition of their total. So a busy key costs one
+ * commit for each group.
  *
- *   1. A plain store adds and proposes within the call.
- *   2. The process that leads the key's log adds, in one round trip: `incrementAtLeader`.
- *   3. A transaction reads and writes the key.
- *
- * In the last two, the increment latches its key like a conditional write. Increments of a key that
- * wait for the latch form a group, which is sent as one increment by their total. So a busy key
- * costs one commit for each group, and the increments of one store never conflict.
- *
- * Invariants: no other call on the key lies between the members of a group. The amounts of a group
- * have one sign and a safe total, so every partial sum is safe if the last one is.
+ * Invariants: no other call on the key lies between the members of a group. The bounds of its
+ * addition keep every partial sum a safe integer.
  */
-import {
-  type Attempt,
-  nameOf,
-  type TransactionOperation,
-} from '../../protocols/transaction/index.js';
-import { Deferred, invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { nameOf } from '../../protocols/transaction/index.js';
+import { assert, Deferred, invalid, must, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
+  type AddStep,
+  type CommandOutcome,
   expiryOf,
   type Increment,
-  type IncrementOutcome,
   type IncrementRefusal,
   type JoinWrite,
   type Lifetime,
-  planIncrement,
 } from '../../store/writes/index.js';
 import { shown } from './call-options.js';
-import { runOwnTransaction } from './conditional-writes.js';
 import { quotedKey } from './key-text.js';
 import { abortable, type BeforeSend, noSignal, type SignalOptions } from './signals.js';
 
@@ -42,10 +32,7 @@ export interface IncrementCall extends Lifetime, SignalOptions {
   readonly isDefaultTtl?: boolean;
 }
 
-type CountingStore = Pick<
-  PublicStore,
-  'order' | 'immediate' | 'incrementAtLeader' | 'transactions' | 'expiryClock' | 'bounded'
->;
+type CountingStore = Pick<PublicStore, 'order' | 'commands' | 'expiryClock' | 'bounded'>;
 
 interface GroupMember {
   readonly call: IncrementCall;
@@ -59,7 +46,8 @@ interface IncrementGroup {
   readonly first: IncrementCall;
   readonly members: GroupMember[];
   readonly join: JoinWrite;
-  total: number;
+  /** The sum of the absolute amounts, which stays a safe integer. */
+  reach: number;
 }
 
 const noValue = new Uint8Array(0);
@@ -79,11 +67,12 @@ export class Increments {
   /** Resolves with the new value. Throws THEMIS_OVERLOADED. */
   add(call: IncrementCall): Promise<number> {
     return abortable(call.signal, (sending) => {
-      const { immediate, order } = this.#store;
+      const { commands, order } = this.#store;
       // A signal may still stop the write after its call.
-      if (immediate !== undefined && sending === noSignal && order.isNext([call.key])) {
-        const proposed = immediate.increment(timedIncrement(call, call.by, this.#clock));
-        if (proposed !== null) return proposed;
+      if (sending === noSignal && order.isNext([call.key])) {
+        const plan = () => [additionOf(call, call.by, this.#clock)];
+        const proposed = commands.atOnce({ plan });
+        if (proposed !== null) return proposed.then(sumOf);
       }
       const result = this.#enqueue(call, sending);
       return this.#store.bounded?.(result, 'write') ?? result;
@@ -97,7 +86,7 @@ export class Increments {
     const leave = group !== undefined && fitsGroup(call, group) ? group.join() : null;
     if (group !== undefined && leave !== null) {
       group.members.push({ call, sending, result, leave });
-      group.total += call.by;
+      group.reach += Math.abs(call.by);
     } else this.#beginGroup(name, { call, sending, result, leave: () => undefined });
     return result.promise;
   }
@@ -117,7 +106,8 @@ export class Increments {
       close();
       return this.#sendGroup(members, sums);
     });
-    this.#open.set(name, { first: call, members, join: order.joinable(call.key), total: call.by });
+    const reach = Math.abs(call.by);
+    this.#open.set(name, { first: call, members, join: order.joinable(call.key), reach });
     // The callers resume after the release of the latch, so their next calls need not wait.
     const end = (error?: unknown): void => {
       close();
@@ -150,17 +140,20 @@ export class Increments {
     const send = async (some: readonly GroupMember[]): Promise<void> => {
       const [first] = some;
       if (first === undefined) return;
-      const total = some.reduce((sum, { call }) => sum + call.by, 0);
-      const outcome = await this.#send(timedIncrement(first.call, total, this.#clock));
-      if (typeof outcome === 'number') {
-        let sum = outcome - total;
+      const addition = this.#additionOfAll(first.call, some);
+      const outcome = await this.#store.commands.run({ plan: () => [addition], isLatched: true });
+      if (outcome.kind !== 'refused') {
+        let sum = sumOf(outcome) - addition.by;
         for (const member of some) {
           sum += member.call.by;
           sums.set(member, sum);
         }
-      } else if (outcome === 'overflow' && some.length > 1) {
+      } else if (outcome.reason !== 'not-integer' && some.length > 1) {
         for (const member of some) await send([member]);
-      } else for (const member of some) fail(member, incrementRefused(member.call, outcome));
+      } else {
+        const reason = outcome.reason === 'not-integer' ? outcome.reason : 'overflow';
+        for (const member of some) fail(member, incrementRefused(member.call, reason));
+      }
     };
     // A value that is written expired is absent again for the next increment.
     const expiresMs = members[0]?.call.expiresMs ?? Number.POSITIVE_INFINITY;
@@ -169,49 +162,43 @@ export class Increments {
     if (sums.size === 0) throw failure;
   }
 
-  async #send(increment: Increment): Promise<IncrementOutcome> {
-    const outcome = await this.#store.incrementAtLeader?.(increment);
-    if (outcome !== undefined && outcome !== null) return outcome;
-    let operations: TransactionOperation[] = [];
-    const run = async (attempt: Attempt): Promise<IncrementOutcome> => {
-      const { key } = increment;
-      const stored = await attempt.get(key).catch(asNoCounter);
-      const planned = planIncrement(increment, stored, attempt.expiryOf(key));
-      operations = typeof planned === 'string' ? [] : [planned.put];
-      return typeof planned === 'string' ? planned : planned.sum;
-    };
-    const commit = (attempt: Attempt) => attempt.commit(operations);
-    return runOwnTransaction(this.#store.transactions, { run, commit });
+  #additionOfAll(first: IncrementCall, members: readonly GroupMember[]): AddStep {
+    let [total, lowest, highest] = [0, first.by, first.by];
+    for (const { call } of members) {
+      total += call.by;
+      lowest = Math.min(lowest, total);
+      highest = Math.max(highest, total);
+    }
+    const min = lowest < total ? total - lowest - Number.MAX_SAFE_INTEGER : -Infinity;
+    const max = highest > total ? total - highest + Number.MAX_SAFE_INTEGER : Infinity;
+    return additionOf(first, total, this.#clock, min, max);
   }
 }
 
 /** Turns the TTL of a call into a point in time. `by` is its amount, or the total of its group. */
-export function timedIncrement(
+export function additionOf(
   call: IncrementCall,
   by: number,
   clock: Pick<Clock, 'wallMs'>,
-): Increment {
+  min = Number.NEGATIVE_INFINITY,
+  max = Number.POSITIVE_INFINITY,
+): AddStep {
   const expiresMs = expiryOf(call, clock);
-  return {
-    key: call.key,
-    by,
-    expiresMs,
-    addsExpiry: expiresMs !== undefined && !call.isDefaultTtl,
-  };
+  const addsExpiry = expiresMs !== undefined && !call.isDefaultTtl;
+  return { type: 'add', key: call.key, expiresMs, addsExpiry, by, min, max };
 }
 
-function fitsGroup(call: IncrementCall, { first, total }: IncrementGroup): boolean {
+function sumOf(outcome: CommandOutcome): number {
+  assert(outcome.kind === 'written', 'an addition assumes nothing');
+  return must(outcome.sums[0], 'an addition has a sum');
+}
+
+function fitsGroup(call: IncrementCall, { first, reach }: IncrementGroup): boolean {
   const hasLifetime =
     call.ttlMs === first.ttlMs &&
     call.expiresMs === first.expiresMs &&
     call.isDefaultTtl === first.isDefaultTtl;
-  return hasLifetime && call.by * total >= 0 && Number.isSafeInteger(total + call.by);
-}
-
-/** Replaces a value that is too long for `get` by another value that is no counter. */
-export function asNoCounter(error: unknown): Uint8Array {
-  if (isThemisError(error, 'THEMIS_VALUE_TOO_LARGE')) return noValue;
-  throw error;
+  return hasLifetime && Number.isSafeInteger(reach + Math.abs(call.by));
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */

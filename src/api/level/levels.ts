@@ -109,8 +109,12 @@ export function ownStoredKey(level: AnyLevel, key: unknown, keyEncoding?: unknow
 }
 
 /** The same for `storedValue`, in a transaction. */
-export function ownStoredValue(level: AnyLevel, value: unknown): Uint8Array {
-  const encoding = level.valueEncoding();
+export function ownStoredValue(
+  level: AnyLevel,
+  value: unknown,
+  valueEncoding?: unknown,
+): Uint8Array {
+  const encoding = level.valueEncoding(valueEncoding as 'utf8');
   const stored = encodedBytes(encoding, present(value, 'value'));
   checkKeepsType(encoding, value);
   return encodesAnew(encoding, value) ? stored : copiedPart(stored, 0, stored.length);

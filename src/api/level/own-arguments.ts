@@ -5,6 +5,12 @@ import { isBytes } from '../../runtime/base/index.js';
 import { isOptions } from './call-options.js';
 import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.js';
 
+interface KeptOptions {
+  readonly keyEncoding?: unknown;
+  readonly valueEncoding?: unknown;
+  readonly sublevel?: unknown;
+}
+
 /** Copies options. Anything else is returned as it is, for the call to reject. */
 export function ownOptions<T>(options: T): T {
   if (!isOptions(options)) return options;
@@ -17,26 +23,36 @@ export function ownOptions<T>(options: T): T {
  * Returns a function that gives the key as it was at this call. Hooks expect the caller's own
  * object, so a copy is decoded only if that object has changed.
  */
-export function keptKey<K>(
+export function keptKey<K>(level: object, key: K, given: KeptOptions | undefined): () => K {
+  return kept(level, key, given, 'keyEncoding');
+}
+
+/** The same for a value. */
+export function keptValue<V>(level: object, value: V, given: KeptOptions | undefined): () => V {
+  return kept(level, value, given, 'valueEncoding');
+}
+
+function kept<T>(
   level: object,
-  key: K,
-  given: { readonly keyEncoding?: unknown; readonly sublevel?: unknown } | undefined,
-): () => K {
-  if (typeof key !== 'object' || key === null) return () => key;
-  if (isBytes(key)) {
-    const own = Buffer.isBuffer(key) ? Buffer.from(key) : new Uint8Array(key);
-    return () => own as K;
+  data: T,
+  given: KeptOptions | undefined,
+  option: 'keyEncoding' | 'valueEncoding',
+): () => T {
+  if (typeof data !== 'object' || data === null) return () => data;
+  if (isBytes(data)) {
+    const own = Buffer.isBuffer(data) ? Buffer.from(data) : new Uint8Array(data);
+    return () => own as T;
   }
   try {
     const options = optionsOf(given);
     const named: AnyLevel = levelIn(level, options);
-    const encoding = named.keyEncoding(options.keyEncoding as 'utf8');
-    const encoded = () => bytesOf(encoding.encode(key as never));
+    const encoding = named[option](options[option] as 'utf8');
+    const encoded = () => bytesOf(encoding.encode(data as never));
     const bytes = Buffer.from(encoded());
-    return () => (isEqual(bytes, encoded) ? key : (encoding.decode(bytes) as K));
+    return () => (isEqual(bytes, encoded) ? data : (encoding.decode(bytes) as T));
   } catch {
     // The call itself reports an invalid key or option.
-    return () => key;
+    return () => data;
   }
 }
 

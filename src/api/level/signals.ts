@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { isRefused } from '../../protocols/transaction/index.js';
 import { harmless, invalid, ThemisError } from '../../runtime/base/index.js';
 import { excuse } from '../../runtime/slo/index.js';
-import type { BeforeSend } from '../../store/contract/index.js';
+import type { BeforeSend } from '../../store/writes/index.js';
 
 export interface SignalOptions {
   /**
@@ -28,6 +28,10 @@ declare module 'abstract-level' {
 export type { BeforeSend };
 
 export const noSignal: BeforeSend = () => undefined;
+
+export function unlessNoSignal(sending: BeforeSend): BeforeSend | undefined {
+  return sending === noSignal ? undefined : sending;
+}
 
 /** Sends a commit. After a refusal nothing is written, so the signal aborts the next attempt. */
 export function sendCommit(sending: BeforeSend, commit: () => Promise<void>): Promise<void> {

@@ -12,10 +12,25 @@ const reads = ['get', 'getMany', 'has', 'hasMany'];
 const scans = ['iterator', 'keys', 'values'];
 const calls = [
   ...[...reads, ...scans, 'getEntry', 'put', 'putStream', 'del', 'batch', 'clear'],
-  ...['transaction', 'update', 'increment', 'saga', 'backup', 'repair', 'scrub', 'compactRange'],
+  ...[
+    'transaction',
+    'commit',
+    'update',
+    'increment',
+    'saga',
+    'backup',
+    'repair',
+    'scrub',
+    'compactRange',
+  ],
 ];
 /** Methods that a call may delegate to, besides its namesake at another level; they get no span. */
-const passedOnTo: Record<string, string> = { put: 'batch', del: 'batch', update: 'transaction' };
+const passedOnTo: Record<string, string> = {
+  put: 'batch',
+  del: 'batch',
+  update: 'transaction',
+  commit: 'transaction',
+};
 
 type TracedMethod = (...args: unknown[]) => unknown;
 

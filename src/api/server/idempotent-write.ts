@@ -31,7 +31,7 @@ const tagBytesMax = 1024;
 
 /** Throws THEMIS_MESSAGE_INVALID for a key that another request has used, and as `writeUnder`. */
 export async function writeOnce(
-  store: Pick<PublicStore, 'transactions' | 'arbitration' | 'writeIfAtLeader' | 'get'>,
+  store: Pick<PublicStore, 'commands' | 'arbitration' | 'get'>,
   request: IdempotentRequest,
   clock: Clock,
   fences: readonly Fence[] = [],

@@ -5,15 +5,19 @@ import { bufferOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { DataStore } from '../../store/contract/index.js';
-import { checkKey, checkTtl, planIncrement } from '../../store/writes/index.js';
 import {
   asNoCounter,
+  checkKey,
+  checkTtl,
+  planIncrement,
+  runOwnTransaction,
+} from '../../store/writes/index.js';
+import {
+  additionOf,
   checkAmount,
   type IncrementCall,
   Increments,
   incrementRefused,
-  runOwnTransaction,
-  timedIncrement,
 } from '../level/index.js';
 import { checkIdempotencyKey, recordKeyOf, reusedKey } from './idempotent-write.js';
 import { checkedKey } from './requested-writes.js';
@@ -66,7 +70,7 @@ async function incrementOnce(
     const recorded = record?.toString('latin1');
     if (recorded?.startsWith(request)) return Number(recorded.slice(request.length));
     if (recorded !== undefined) return reusedKey();
-    const increment = timedIncrement(call, by, clock);
+    const increment = additionOf(call, by, clock);
     const planned = planIncrement(increment, stored, attempt.expiryOf(key));
     if (typeof planned === 'string') return incrementRefused(call, planned);
     const value = Buffer.from(`${request}${planned.sum}`);

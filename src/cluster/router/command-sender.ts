@@ -18,17 +18,17 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import { type Timers, within } from '../../runtime/io/index.js';
 import { Runs } from '../../storage/state/index.js';
-import type {
-  BeforeSend,
-  CommandOutcome,
-  ShardCommand,
-  ShardService,
-} from '../../store/contract/index.js';
+import type { LeaderOutcome, ShardCommand, ShardService } from '../../store/contract/index.js';
 import { changesIn, commandsIn } from '../../store/watch/index.js';
-import { counterValue } from '../../store/writes/index.js';
+import {
+  type BeforeSend,
+  type CommandOutcome,
+  isAddition,
+  loggedSums,
+  sumsLost,
+  writesOf,
+} from '../../store/writes/index.js';
 import type { ShardLeader } from './shard-leader.js';
-
-export type FinalOutcome = Exclude<CommandOutcome, { kind: 'closed' }>;
 
 interface SenderOptions {
   readonly timers: Timers;
@@ -87,8 +87,8 @@ export class CommandSender {
     this.#leaderWaitMs = leaderWaitMs;
   }
 
-  /** Every error but THEMIS_OUTCOME_UNKNOWN means that nothing was written. */
-  async send(command: ShardCommand, sending?: BeforeSend): Promise<FinalOutcome> {
+  /** Null, and every error but THEMIS_OUTCOME_UNKNOWN, mean that nothing was written. */
+  async send(command: ShardCommand, sending?: BeforeSend): Promise<CommandOutcome | null> {
     const permitted = this.#permits.acquire();
     if (permitted !== null) await permitted;
     try {
@@ -97,19 +97,19 @@ export class CommandSender {
         const answer = await this.#leader.callToEnd((at) => this.#sendTo(at, command, sending));
         const outcome = answer.kind === 'lost' ? await this.#recover(command, answer) : answer;
         if (outcome.kind !== 'written') sending?.refused?.();
-        if (outcome.kind !== 'closed') return outcome;
+        if (outcome.kind !== 'closed') return outcome.kind === 'declined' ? null : outcome;
       }
     } finally {
       this.#permits.release();
     }
-    return { kind: 'declined' };
+    return null;
   }
 
   async #sendTo(
     service: ShardService,
     command: ShardCommand,
     sending: BeforeSend | undefined,
-  ): Promise<CommandOutcome | LostCommand> {
+  ): Promise<LeaderOutcome | LostCommand> {
     const current = this.#sessionAt(service);
     const session = current.open ?? (await current.opened);
     if (session.sent === limits.sessionWritesMax) return this.#drop(current);
@@ -162,7 +162,8 @@ export class CommandSender {
   }
 
   /** Resolves with `closed` if the command was not written. Throws THEMIS_OUTCOME_UNKNOWN. */
-  async #recover(command: ShardCommand, lost: LostCommand): Promise<CommandOutcome> {
+  async #recover(command: ShardCommand, lost: LostCommand): Promise<LeaderOutcome> {
+    if (writesOf(command.steps).length === 0) return closed;
     // One wait for the next leader, and as long again for its answers.
     const found = within(this.#timers, 2 * this.#leaderWaitMs, this.#outcomeOf(command, lost));
     const outcome = await found.catch(harmless('the caller gets the cause of the lost answer'));
@@ -173,25 +174,23 @@ export class CommandSender {
   }
 
   /** Resolves with an error if the log has neither the result nor a proof that there is none. */
-  async #outcomeOf(
-    command: ShardCommand,
-    lost: LostCommand,
-  ): Promise<CommandOutcome | ThemisError> {
+  async #outcomeOf(command: ShardCommand, lost: LostCommand): Promise<LeaderOutcome | ThemisError> {
     const { session, sequence } = lost;
     session.newest ??= this.#close(session);
     const newest = await session.newest;
     if (newest !== null && newest < sequence) return closed;
-    const hasResult = command.kind === 'increment' || command.wantsVersion;
-    if (newest === sequence && !hasResult) return { kind: 'written', result: 0 };
+    const hasResult = command.wantsVersion || command.steps.some(isAddition);
+    if (newest === sequence && !hasResult) return { kind: 'written', sums: [], version: 0 };
     const logged = await this.#findReceipt(lost);
     // Without the attachment, nothing shows that the command cannot still be logged.
     if (logged === null) return newest === null ? outcomeUnknown(lost.cause) : closed;
     const [index, bytes] = logged;
-    if (command.kind === 'increment') return writtenSum(bytes);
-    if (!hasResult) return { kind: 'written', result: 0 };
+    const sums = loggedSums(command.steps, [...changesIn(bytes)]);
+    if (sums === null) return sumsLost();
+    if (!command.wantsVersion) return { kind: 'written', sums, version: 0 };
     try {
       const floor = (await Runs.read((key) => this.#leader.get(key))).floorAt(index);
-      return { kind: 'written', result: shownVersion(this.#leader.group, floor + index) };
+      return { kind: 'written', sums, version: shownVersion(this.#leader.group, floor + index) };
     } catch (error) {
       return versionLost(error);
     }
@@ -230,14 +229,6 @@ export class CommandSender {
     }
     return null;
   }
-}
-
-function writtenSum(command: Uint8Array): CommandOutcome | ThemisError {
-  const [put] = changesIn(command);
-  const sum = put?.kind === 'put' ? counterValue(put.value) : null;
-  if (typeof sum === 'number') return { kind: 'written', result: sum };
-  const message = 'The increment is committed, but its sum was lost with the answer; read the key.';
-  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message);
 }
 
 function outcomeUnknown(cause: unknown): ThemisError {

@@ -5,14 +5,14 @@ import { evictOldest, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { CommitOutcome } from '../../store/contract/index.js';
 
-type CommitResult = Promise<ThemisError | null>;
+type CommitAttemptResult = Promise<ThemisError | null>;
 
 /** Commits of one generation; two are kept. */
 const generationMax = 16_384;
 
 interface CommitGeneration {
   readonly sinceMs: number;
-  readonly results: Map<string, CommitResult>;
+  readonly results: Map<string, CommitAttemptResult>;
 }
 
 /** Invariant: every commit since the start of the older generation is stored, and runs once. */
@@ -30,7 +30,7 @@ export class RecentCommits {
   }
 
   /** Calls `commit`, unless the name is known. Nothing is stored if `commit` throws. */
-  once(name: string, commit: () => CommitResult): CommitResult {
+  once(name: string, commit: () => CommitAttemptResult): CommitAttemptResult {
     if (this.#refused.has(name)) return Promise.resolve(neverCame);
     const known = this.#newer.results.get(name) ?? this.#older.results.get(name);
     if (known !== undefined) return known;

@@ -8,7 +8,6 @@ import type { SlotMap } from '../../protocols/metadata/index.js';
 import { slotOf } from '../../protocols/metadata/index.js';
 import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.js';
 import type {
-  OnVersion,
   TransactionPeer,
   Transactions,
   UnfinishedTransactions,
@@ -35,14 +34,11 @@ import {
   versionFloorKey,
 } from '../../storage/state/index.js';
 import type {
-  BeforeSend,
   BlobSource,
-  ConditionalWrite,
   DataStore,
   KeyEntry,
   NodeCoordinator,
   RemoteClock,
-  ShardCommand,
   StoreSpace,
   ValueStat,
 } from '../../store/contract/index.js';
@@ -50,23 +46,24 @@ import { SnapshotPins } from '../../store/scans/index.js';
 import { noDevices, ValueWriter } from '../../store/values/index.js';
 import { type ChangeFeed, Watches } from '../../store/watch/index.js';
 import {
+  CommandRunner,
+  type Commands,
   copyOf,
-  type Increment,
-  type IncrementOutcome,
   keysOf,
   notFound,
   type OrderedWrites,
-  payloadBytes,
+  type SendSteps,
   type StreamExpiry,
   type StreamSource,
+  stepBytes,
   type WriteHooks,
   type WriteLimits,
   type WriteOperation,
 } from '../../store/writes/index.js';
-import type { FinalOutcome } from './command-sender.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, KeyShards, type SlotSource } from './followed-slots.js';
+import { MergedCommands } from './merged-commands.js';
 import { ReadDeadlines } from './read-deadlines.js';
 import { RecentCommits } from './recent-commits.js';
 import { RoutedChanges } from './routed-changes.js';
@@ -107,6 +104,8 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly writeLimits?: WriteLimits | undefined;
   readonly inlineBytesMax?: number | undefined;
   readonly conflicted?: () => void;
+  /** In a node: false while a leader may run the previous release. */
+  readonly isUpgraded?: () => boolean;
 }
 
 /**
@@ -138,6 +137,7 @@ export class RoutedStore implements DataStore {
   readonly #runner: Transactions;
   #cachedKeyShards: KeyShards | null = null;
   readonly transactions: Transactions;
+  readonly commands: Commands;
   readonly arbitration: RoutedLeases;
   /** A node's service to its clients. */
   readonly coordinator: NodeCoordinator = {
@@ -195,6 +195,7 @@ export class RoutedStore implements DataStore {
       own: form === 'node' ? this.coordinator : null,
     });
     this.transactions = this.#createTransactions();
+    this.commands = this.#createCommands();
     this.#followed = new FollowedSlots({
       ...deps,
       found: (shard) => this.routeTo(shard).leader.whenFound(),
@@ -246,37 +247,6 @@ export class RoutedStore implements DataStore {
     const number = this.#batches.called();
     return this.order.queue({ operations, hooks }, 'write', async (queued) => {
       await this.#writeAcross(await queued.ready(operations.map(copyOf)), number);
-    });
-  }
-
-  async writeIfAtLeader(write: ConditionalWrite, sending: BeforeSend, onVersion?: OnVersion) {
-    const { conditions, operations } = write;
-    const count = Math.max(conditions.length, operations.length);
-    const isSmall =
-      count <= limits.immediateKeysMax && payloadBytes(operations) <= this.#inlineBytesMax;
-    if (operations.length === 0 || !isSmall) return null;
-    const command = { kind: 'writeIf', ...write, wantsVersion: onVersion !== undefined } as const;
-    const outcome = await this.#sendCommand(command, [...operations, ...conditions], sending);
-    if (outcome.kind !== 'written') return outcome.kind === 'conflict' ? outcome : null;
-    onVersion?.(outcome.result);
-    return outcome.kind;
-  }
-
-  async incrementAtLeader(increment: Increment): Promise<IncrementOutcome | null> {
-    const outcome = await this.#sendCommand({ kind: 'increment', ...increment }, [increment]);
-    if (outcome.kind === 'written') return outcome.result;
-    return outcome.kind === 'not-integer' || outcome.kind === 'overflow' ? outcome.kind : null;
-  }
-
-  #sendCommand(
-    command: ShardCommand,
-    touched: readonly { readonly key: Uint8Array }[],
-    sending?: BeforeSend,
-  ): Promise<FinalOutcome> {
-    return this.#followed.call(() => {
-      const [shard, ...others] = touched.map(({ key }) => this.shardOf(key));
-      if (shard === undefined || others.some((one) => one !== shard)) return declined();
-      return this.routeTo(shard).commands.send(command, sending);
     });
   }
 
@@ -497,7 +467,28 @@ export class RoutedStore implements DataStore {
     };
   }
 
-  #shardsOf(operations: readonly WriteOperation[]): ReadonlySet<number> {
+  #createCommands(): Commands {
+    const { timers, clock, expiryClock = clock } = this.#deps;
+    const { transactions } = this;
+    const merged = new MergedCommands({ transactions, timers, clock: expiryClock });
+    return new CommandRunner({
+      order: this.order,
+      send: this.#sendSteps,
+      transact: (command, steps) => merged.run(command, steps),
+    });
+  }
+
+  readonly #sendSteps: SendSteps = (steps, { wantsVersion = false, sending }) => {
+    const isLong = steps.length > limits.commandStepsMax || stepBytes(steps) > this.#inlineBytesMax;
+    if (isLong || this.#deps.isUpgraded?.() === false) return null;
+    return this.#followed.call(async () => {
+      const [shard, other] = this.#shardsOf(steps);
+      if (shard === undefined || other !== undefined) return null;
+      return this.routeTo(shard).commands.send({ steps, wantsVersion }, sending);
+    });
+  };
+
+  #shardsOf(operations: readonly { readonly key: Uint8Array }[]): ReadonlySet<number> {
     const { only } = this.#slots;
     if (only !== null) return new Set([only]);
     return new Set(operations.map(({ key }) => this.shardOf(key)));
@@ -613,10 +604,6 @@ function spaceOf(leaders: () => Promise<readonly ShardLeader[]>): StoreSpace {
       }));
     },
   };
-}
-
-async function declined(): Promise<FinalOutcome> {
-  return { kind: 'declined' };
 }
 
 function movedApart(): ThemisError {

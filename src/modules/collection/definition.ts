@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Themis, Transaction } from '../../api/database/index.js';
 import { shown } from '../../api/level/index.js';
-import { invalid, must, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, invalid, must, ThemisError } from '../../runtime/base/index.js';
 import type { QueryCondition } from '../../storage/state/index.js';
 import { checkName, optionsAmong } from '../common/index.js';
 import { isPath } from './field-paths.js';
@@ -124,6 +124,10 @@ const lastRead = new WeakMap<
 /** Only for a layout whose collection is open. */
 export function lastDefinition(layout: CollectionLayout): StoredDefinition {
   return must(lastRead.get(layout), 'the opening has read the definition').definition;
+}
+
+export function lastDefinitionBytes(layout: CollectionLayout): Buffer {
+  return bufferOf(must(lastRead.get(layout), 'the opening has read the definition').value);
 }
 
 export function shapeIn({ shape }: Pick<StoredDefinition, 'shape'>): StoredShape {

@@ -27,6 +27,7 @@ export type {
   QueryOptions,
   QueryPage,
   RecordEntry,
+  RecordOperation,
   RecordQueries,
   RecordWriteOptions,
   StandardSchema,

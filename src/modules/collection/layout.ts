@@ -423,7 +423,7 @@ export function recordIn(value: Buffer, key: Uint8Array): Fields {
   throw foreignValue(key);
 }
 
-function foreignValue(key: Uint8Array, cause?: unknown): ThemisError {
+export function foreignValue(key: Uint8Array, cause?: unknown): ThemisError {
   const message = `The value of ${keyText(key)} is no record; replace it by put, or delete it by del.`;
   return new ThemisError('LEVEL_DECODE_ERROR', message, cause);
 }

@@ -1,6 +1,11 @@
 /** The public types of collections. */
 import type { AbstractSnapshot } from 'abstract-level';
-import type { Transactional, Watch, WithoutValues } from '../../api/database/index.js';
+import type {
+  CommitTarget,
+  Transactional,
+  Watch,
+  WithoutValues,
+} from '../../api/database/index.js';
 import type { KeyPart, SignalOptions, WriteConditions } from '../../api/level/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 
@@ -183,6 +188,16 @@ export interface RecordWriteOptions
   readonly ifAbsent?: boolean | undefined;
 }
 
+/** An operation of `db.commit`, beside its `collection`. */
+export type RecordOperation<Key, Input> =
+  | ({ readonly type: 'put'; readonly value: Input } & Omit<RecordWriteOptions, 'lease' | 'signal'>)
+  | ({ readonly type: 'del'; readonly key: Key } & Pick<
+      RecordWriteOptions,
+      'ifVersion' | 'ifAbsent'
+    >)
+  | { readonly type: 'check'; readonly key: Key; readonly ifVersion: string }
+  | { readonly type: 'check'; readonly key: Key; readonly ifAbsent: true };
+
 /** Reads in the order of a key or an index. Each sees one point in time. */
 export interface RecordQueries<T, Parts> {
   /** Rejects with THEMIS_CURSOR_INVALID for a cursor of another prefix. */
@@ -259,7 +274,8 @@ export interface Collection<
   Indexes = Record<string, IndexDefinition<T>>,
   Input = T,
 > extends CollectionCalls<T, Key, Indexes, Input>,
-    Transactional<CollectionCalls<T, Key, Indexes, Input>> {
+    Transactional<CollectionCalls<T, Key, Indexes, Input>>,
+    CommitTarget<RecordOperation<Key, Input>> {
   readonly name: string;
   /** The fields of the key. */
   readonly key: readonly string[];

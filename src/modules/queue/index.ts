@@ -9,6 +9,7 @@ export type {
   AddOptions,
   FailedJob,
   JobInfo,
+  JobOperation,
   JobStatus,
   JobWithData,
   QueueCalls,

@@ -1,16 +1,23 @@
 /** The calls that add and remove jobs, in a transaction of their own or in the caller's. */
 import { randomUUID } from 'node:crypto';
-import { shown } from '../../api/level/index.js';
+import type { ModulePart } from '../../api/database/index.js';
+import { type AnyLevel, shown, storedKey } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { isTime } from '../../store/writes/index.js';
 import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.js';
 import { originOf } from './failure-origin.js';
-import { firstFailedId, type JobStore, type JobTransaction } from './job-store.js';
+import {
+  firstFailedId,
+  type JobStore,
+  type JobTransaction,
+  type JobWrite,
+  storedWrite,
+} from './job-store.js';
 import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.js';
 import { checkedSchedule } from './schedule.js';
-import type { AddOptions, QueueCalls } from './types.js';
+import type { AddOptions, JobOperation, QueueCalls } from './types.js';
 
 /** `prepare` checks and copies the arguments at the call, and returns the work of the transaction. */
 type JobWriter = <T>(id: unknown, prepare: () => (tx: JobTransaction) => Promise<T>) => Promise<T>;
@@ -21,6 +28,9 @@ const idCharactersMax = 1_000;
 /** With a due time and a token. */
 export const failedIdCharactersMax = idCharactersMax + 100;
 
+const addNames = ['id', 'delayMs', 'dueMs', 'priority', 'rerun'];
+const commitNames = ['type', 'queue', 'data', ...addNames];
+
 export function queueCalls<Data>(
   store: JobStore,
   clock: Clock,
@@ -30,19 +40,12 @@ export function queueCalls<Data>(
     add(data, given) {
       const id = given?.id ?? newId(clock);
       return write(id, () => {
-        const options = optionsAmong(given, ['id', 'delayMs', 'dueMs', 'priority', 'rerun']);
-        const { rerun = false } = options;
-        const hasId = id === options.id;
-        if (typeof rerun !== 'boolean' || (rerun && !hasId)) {
-          throw invalid(`rerun is ${shown(rerun)}; give false, or true together with an id.`);
-        }
-        const nowMs = clock.wallMs();
-        const priority = wholeNumber('priority', options.priority ?? 0, -priorityMax, priorityMax);
-        const job = newJob(clock, checkedId(id), checkedDueMs(options, nowMs), priority);
+        const options = optionsAmong(given, addNames);
+        const event = addEvent(clock, id, options);
         const own = copyOfData(data);
         return async (tx) => {
-          const old = hasId ? await read(store, tx, id) : undefined;
-          await apply(store, tx, old, { type: 'add', id, nowMs, job, rerun }, own);
+          const old = id === options.id ? await read(store, tx, id) : undefined;
+          await apply(store, tx, old, event, own);
           return { id, isNew: old === undefined || jobPhase(old) === 'removed' };
         };
       });
@@ -88,6 +91,39 @@ export function queueCalls<Data>(
   };
 }
 
+/** The operation `add` of `db.commit`. */
+export function addPart(store: JobStore, clock: Clock, given: JobOperation<unknown>): ModulePart {
+  if (given.type !== 'add') {
+    throw invalid(`The type of an operation on a queue is ${shown(given.type)}; give add.`);
+  }
+  const options = optionsAmong(given, commitNames);
+  const id = options.id ?? newId(clock);
+  const hasId = id === options.id;
+  const event = addEvent(clock, id, options);
+  const data = copyOfData(given.data);
+  return {
+    level: store.states,
+    key: storedKey(store.states as AnyLevel, [id]),
+    writes: (get, expiryClock) => {
+      const { old, writes = [] } = hasId ? store.readPlanned(get, id) : {};
+      const all = [...writes, ...changeWrites(store, old, event, data)];
+      return all.map((write) => storedWrite(write, expiryClock));
+    },
+  };
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+function addEvent(clock: Clock, id: string, options: AddOptions): JobEvent {
+  const { rerun = false } = options;
+  if (typeof rerun !== 'boolean' || (rerun && id !== options.id)) {
+    throw invalid(`rerun is ${shown(rerun)}; give false, or true together with an id.`);
+  }
+  const nowMs = clock.wallMs();
+  const priority = wholeNumber('priority', options.priority ?? 0, -priorityMax, priorityMax);
+  const job = newJob(clock, checkedId(id), checkedDueMs(options, nowMs), priority);
+  return { type: 'add', id, nowMs, job, rerun };
+}
+
 async function read(store: JobStore, tx: JobTransaction, id: string) {
   const [state] = await store.read(tx, [id]);
   return state;
@@ -101,9 +137,21 @@ async function apply(
   event: JobEvent,
   data?: unknown,
 ) {
+  const writes = changeWrites(store, old, event, data);
+  await store.write(tx, writes);
+  return writes.length > 0;
+}
+
+/** Empty if the table ignores the event. Throws THEMIS_CONFIG_INVALID. */
+function changeWrites(
+  store: JobStore,
+  old: JobState | undefined,
+  event: JobEvent,
+  data: unknown,
+): JobWrite[] {
   const { id } = event;
   const change = jobChange(old, event);
-  if (change.kind === 'ignore') return false;
+  if (change.kind === 'ignore') return [];
   if (change.kind === 'refuse') {
     const owner = old?.schedule === undefined ? 'job' : 'schedule';
     throw invalid(
@@ -111,11 +159,9 @@ async function apply(
     );
   }
   const { state } = change;
-  await Promise.all([
-    state && event.type !== 'remove' && tx.in(store.data).put([id], [state.token, data]),
-    store.move(tx, [{ id, old, state }]),
-  ]);
-  return true;
+  const moved = store.movedWrites([{ id, old, state }]);
+  if (state === undefined || event.type === 'remove') return moved;
+  return [{ level: store.data, key: [id], value: [state.token, data] }, ...moved];
 }
 
 /** A UUID of version 7. It begins with the time, so jobs that run together share their blocks. */

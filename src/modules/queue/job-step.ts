@@ -86,7 +86,7 @@ export async function takeStep(
   }
   await claimJobs(ledger, step, result);
   const { moves } = ledger;
-  await store.move(tx, moves);
+  await store.write(tx, store.movedWrites(moves));
   for (const { state } of moves) {
     if (state?.claim === undefined) result.slots.push(...jobSlots(state));
   }

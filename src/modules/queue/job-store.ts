@@ -11,8 +11,17 @@
  *
  * Invariant: a state has the one slot that it names, and its data unless the job is removed.
  */
-import { reservedSublevel, type SublevelOf, type Transaction } from '../../api/database/index.js';
+import {
+  defaultTtl,
+  reservedSublevel,
+  type SublevelOf,
+  type Transaction,
+} from '../../api/database/index.js';
+import { type AnyLevel, ownStoredValue, storedKey } from '../../api/level/index.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { codeOf } from '../../runtime/base/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { expiryOf, type PlanGet } from '../../store/writes/index.js';
 import { type AnyDatabase, cborEncoding } from '../common/index.js';
 import { type JobState, jobPhase } from './job-table.js';
 import { type JobSlot, tierSlot } from './slots.js';
@@ -27,6 +36,13 @@ export interface JobMove {
   readonly id: string;
   readonly old: JobState | undefined;
   readonly state: JobState | undefined;
+}
+
+/** A put, or without a value a delete. */
+export interface JobWrite {
+  readonly level: JobStore['states' | 'data' | 'slots'];
+  readonly key: unknown;
+  readonly value?: unknown;
 }
 
 export class JobStore {
@@ -74,12 +90,25 @@ export class JobStore {
     for (const [at, id] of ids.entries()) {
       const state = parsed[at];
       const removed = parseState(stops.get(id));
-      if (state && removed) {
-        await Promise.all([states.del([id, 'stop']), tx.in(this.slots).del(removed.slot)]);
-      }
+      if (state && removed) await this.write(tx, this.#purge(id, removed));
       found.push(state ?? removed);
     }
     return found;
+  }
+
+  /** `read` of one id for a command, with the writes that it would make. */
+  readPlanned(get: PlanGet, id: string): { old: JobState | undefined; writes: JobWrite[] } {
+    const read = (key: JobStateKey) =>
+      parseState(get(storedKey(this.states as AnyLevel, key))?.toString());
+    const [state, removed] = [read([id]), read([id, 'stop'])];
+    return { old: state ?? removed, writes: state && removed ? this.#purge(id, removed) : [] };
+  }
+
+  #purge(id: string, { slot }: JobState): JobWrite[] {
+    return [
+      { level: this.states, key: [id, 'stop'] },
+      { level: this.slots, key: slot },
+    ];
   }
 
   /** The id of a schedule's retried run that has a claim. That run may have ended. */
@@ -87,28 +116,46 @@ export class JobStore {
     return tx.in(this.states).get([scheduleId, 'retry']);
   }
 
-  /** Writes the states and slots of different jobs, and deletes the data of those that are gone. */
-  move(tx: JobTransaction, moves: readonly JobMove[]): Promise<unknown> {
-    const states = tx.in(this.states);
-    const slots = tx.in(this.slots);
-    const data = tx.in(this.data);
-    const writes: Promise<void>[] = [];
+  /** The states and slots of different jobs, and the deletes of the data of those that are gone. */
+  movedWrites(moves: readonly JobMove[]): JobWrite[] {
+    const { states, slots, data } = this;
+    const writes: JobWrite[] = [];
     // One retried run may end in the commit that claims the next.
     for (const { old } of moves) {
-      if (isClaimedRetry(old)) writes.push(states.del([old.scheduleId, 'retry']));
+      if (isClaimedRetry(old)) writes.push({ level: states, key: [old.scheduleId, 'retry'] });
     }
     for (const { id, old, state } of moves) {
-      if (isClaimedRetry(state)) writes.push(states.put([state.scheduleId, 'retry'], id));
-      for (const slot of jobSlots(old)) writes.push(slots.del(slot));
-      for (const slot of jobSlots(state)) writes.push(slots.put(slot, ''));
+      if (isClaimedRetry(state)) {
+        writes.push({ level: states, key: [state.scheduleId, 'retry'], value: id });
+      }
+      for (const slot of jobSlots(old)) writes.push({ level: slots, key: slot });
+      for (const slot of jobSlots(state)) writes.push({ level: slots, key: slot, value: '' });
       const oldKey = old && jobStateKey(id, old.slot);
       const key = state && jobStateKey(id, state.slot);
-      if (oldKey && oldKey.length !== key?.length) writes.push(states.del(oldKey));
-      if (key) writes.push(states.put(key, JSON.stringify(state)));
-      if (state === undefined || jobPhase(state) === 'removed') writes.push(data.del([id]));
+      if (oldKey && oldKey.length !== key?.length) writes.push({ level: states, key: oldKey });
+      if (key) writes.push({ level: states, key, value: JSON.stringify(state) });
+      if (state === undefined || jobPhase(state) === 'removed')
+        writes.push({ level: data, key: [id] });
     }
-    return Promise.all(writes);
+    return writes;
   }
+
+  write(tx: JobTransaction, writes: readonly JobWrite[]): Promise<unknown> {
+    const written = writes.map(({ level, key, value }) => {
+      const own = tx.in(level as AnyLevel);
+      return value === undefined ? own.del(key) : own.put(key, value);
+    });
+    return Promise.all(written);
+  }
+}
+
+/** A write as a command takes it. */
+export function storedWrite(write: JobWrite, clock: Pick<Clock, 'wallMs'>): TransactionOperation {
+  const level = write.level as AnyLevel;
+  const key = storedKey(level, write.key);
+  if (write.value === undefined) return { type: 'del', key };
+  const expiresMs = expiryOf({ ttlMs: defaultTtl(level) }, clock);
+  return { type: 'put', key, value: ownStoredValue(level, write.value), expiresMs };
 }
 
 function isClaimedRetry(state: JobState | undefined): state is JobState & { scheduleId: string } {

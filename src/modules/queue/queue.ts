@@ -1,5 +1,11 @@
 /** A queue: its calls for producers and operators, and the start of workers. */
-import type { SublevelOf, Themis, Transactional } from '../../api/database/index.js';
+import {
+  type CommitTarget,
+  commitPart,
+  type SublevelOf,
+  type Themis,
+  type Transactional,
+} from '../../api/database/index.js';
 import { checkSignal, shown } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { type Clock, globalTiming, keepProcessAlive } from '../../runtime/io/index.js';
@@ -14,6 +20,7 @@ import {
 import { Dispatcher } from './dispatcher.js';
 import { jobStatuses, listQueues, readJob, readJobs, readStats } from './inspect.js';
 import {
+  addPart,
   checkedDuration,
   checkedId,
   failedIdCharactersMax,
@@ -26,6 +33,7 @@ import { type MeasuredQueue, queueFamilies, RunMeter } from './metrics.js';
 import type {
   FailedJob,
   JobInfo,
+  JobOperation,
   JobStatus,
   JobWithData,
   QueueCalls,
@@ -35,7 +43,10 @@ import type {
   WorkOptions,
 } from './types.js';
 
-export interface Queue<Data> extends QueueCalls<Data>, Transactional<QueueCalls<Data>> {
+export interface Queue<Data>
+  extends QueueCalls<Data>,
+    Transactional<QueueCalls<Data>>,
+    CommitTarget<JobOperation<Data>> {
   /** The jobs that have used up their attempts, by id. They stay until `retry` or `del`. */
   readonly failed: Pick<
     SublevelOf<unknown, string, FailedJob<Data>>,
@@ -96,6 +107,7 @@ export function openQueue<Data = unknown>(
       queueCalls(store, clock, (id, prepare) =>
         joinTransaction(tx.in(store.slots), [idStem(id)], () => ({ run: prepare() })),
       ),
+    [commitPart]: (operation) => addPart(store, clock, operation),
     failed: store.failed as SublevelOf<unknown, string, FailedJob<Data>>,
     async count(...given: unknown[]) {
       if (given[0] === undefined) return store.slots.count({ lt: ['stop'] });

@@ -46,6 +46,12 @@ export interface AddOptions {
   readonly priority?: number | undefined;
 }
 
+/** An operation of `db.commit`, beside its `queue`. As in `add`, a taken id adds no job. */
+export interface JobOperation<Data> extends AddOptions {
+  readonly type: 'add';
+  readonly data: Data;
+}
+
 export interface WorkOptions {
   /** Jobs that run at once, from 1 to 1,000. Default 1. */
   readonly concurrency?: number | undefined;

@@ -56,11 +56,14 @@ import {
   Watches,
 } from '../../store/watch/index.js';
 import {
+  CommandRunner,
+  type Commands,
   checkPieceBytes,
   type OrderedWrites,
   payloadBytes,
   type StreamExpiry,
   StreamSource,
+  transactCommand,
   type WriteHooks,
   type WriteOperation,
 } from '../../store/writes/index.js';
@@ -97,8 +100,7 @@ export class RemoteStore implements PublicStore {
   readonly #joins = new JoinTries();
   readonly #snapshots = new Map<number, RemoteReadSnapshot>();
   readonly transactions: Transactions;
-  readonly writeIfAtOwner: PublicStore['writeIfAtOwner'];
-  readonly incrementAtLeader: PublicStore['incrementAtLeader'];
+  readonly commands: Commands;
   readonly unfinished: UnfinishedTransactions;
   readonly arbitration: LeaseArbitration;
   readonly sagaMeter = new ReportedSagas(silentSagaMeter, nodeTimers(), (events) => {
@@ -137,8 +139,11 @@ export class RemoteStore implements PublicStore {
     this.#link = link;
     this.order = link.order;
     this.transactions = link.transactions;
-    this.writeIfAtOwner = link.writeIfAtOwner;
-    this.incrementAtLeader = link.incrementAtLeader;
+    this.commands = new CommandRunner({
+      order: link.order,
+      send: link.sendSteps,
+      transact: (command) => transactCommand(this.transactions, command),
+    });
     this.arbitration = remoteArbiter((call) => link.ask(({ caller }) => call(caller)), 0);
     this.unfinished = remoteUnfinished(
       (options) => this.#ask('unfinished', options),

@@ -1,15 +1,24 @@
 /** Answers the calls of another process with the store that this one has open. */
 
 import { addSagaCounts } from '../../protocols/saga/index.js';
-import type { TransactionOperation, VersionRead } from '../../protocols/transaction/index.js';
-import { malformed, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/index.js';
-import { kinds, unmeasured } from '../../runtime/slo/index.js';
+import { type CallTimer, unmeasured, untimed } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
-import { BlobReference, JoinedCopies, omittedValues } from '../../storage/state/index.js';
-import type { PublicStore, ScanPoint } from '../../store/contract/index.js';
+import {
+  BlobReference,
+  isReserved,
+  JoinedCopies,
+  omittedValues,
+} from '../../storage/state/index.js';
+import type { PublicStore, ScanPoint, ShardCommand } from '../../store/contract/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
-import { type Increment, keysOf, StreamSource } from '../../store/writes/index.js';
+import {
+  type CommandOutcome,
+  checkKey,
+  commandKind,
+  StreamSource,
+} from '../../store/writes/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
 import { handlersOf } from './calls/binding.js';
 import { methods } from './calls/table.js';
@@ -55,13 +64,7 @@ export function serveStore(
     ...transactionHandlers(served, calls),
     ...valueHandlers(served, calls),
     ...handlersOf({
-      writeIf: (conditions, operations) => writeIfAtOnce(store, conditions, operations),
-      increment: (key, expiresMs, beside, by) => {
-        return incrementAtOnce(store, { key, by, expiresMs }, beside);
-      },
-      incrementAtOwner: (key, expiresMs, beside, addsExpiry, by) => {
-        return incrementAtOnce(store, { key, by, expiresMs, addsExpiry }, beside);
-      },
+      commandAtOwner: (command) => runCommand(store, command, owner && store.calls),
       countSagas: (counts) => addSagaCounts(store.sagaMeter, counts),
       ask: ({ name, argument }) => {
         if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);
@@ -90,32 +93,17 @@ function refuse(method: number): never {
   throw new ThemisError('THEMIS_MESSAGE_INVALID', `${text}; ${advice}`);
 }
 
-/** See `methods.writeIf`. It counts as the transaction that it replaces. */
-async function writeIfAtOnce(
-  { immediate, order, calls = unmeasured }: PublicStore,
-  conditions: readonly VersionRead[],
-  operations: readonly TransactionOperation[],
-): Promise<number | null> {
-  if (immediate === undefined) return null;
-  const beganMs = calls.begin(kinds.transaction);
-  const isNext = order.isNext(keysOf(operations));
-  const written = isNext ? immediate.writeIf(conditions, operations) : null;
-  if (written === null) return 0;
-  await calls.end(kinds.transaction, beganMs, written);
-  return 1;
-}
-
-/** See `methods.incrementAtOwner`. */
-async function incrementAtOnce(
-  { immediate, order, calls = unmeasured }: PublicStore,
-  increment: Increment,
-  beside: readonly TransactionOperation[],
-): Promise<number | false | null> {
-  if (!Number.isSafeInteger(increment.by)) throw malformed('An increment needs a safe integer.');
-  if (immediate === undefined) return null;
-  const beganMs = calls.begin(kinds.write);
-  const sum = order.isNext([increment.key]) ? immediate.increment(increment, beside) : null;
-  return sum !== null && calls.end(kinds.write, beganMs, sum, increment.key);
+/** `calls` counts the command, unless its caller does. */
+function runCommand(
+  { commands }: PublicStore,
+  { steps, wantsVersion }: ShardCommand,
+  calls: CallTimer = unmeasured,
+): Promise<CommandOutcome> {
+  for (const { key } of steps) checkKey(key);
+  const kind = commandKind(steps);
+  const beganMs = calls.begin(kind);
+  const sampled = beganMs === untimed ? undefined : steps.filter(({ key }) => !isReserved(key));
+  return calls.end(kind, beganMs, commands.run({ plan: () => steps, wantsVersion }), sampled);
 }
 
 /** A whole store as one shard. Its reads are those of the only replica. */

@@ -24,6 +24,7 @@ import type { Handlers, Resource } from '../frames/index.js';
 import { handlersOf, serviceHandlers } from './calls/binding.js';
 import * as codecs from './calls/codecs.js';
 import { methods } from './calls/table.js';
+import { runEarlierCommand } from './earlier-commands.js';
 import type { ServedCalls, ServedShard } from './served-calls.js';
 
 /** Room for the flags and the two lengths of an encoded entry. */
@@ -41,6 +42,9 @@ export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls, caller: 
     ...handlersOf({
       writeValuesInSession: (shard, client, sequence, after, operations) => {
         return serviceAt(shard).write({ client, sequence, after, operations });
+      },
+      earlierCommand: (shard, number, command) => {
+        return runEarlierCommand(serviceAt(shard), number, command);
       },
       clearUpTo: (shard, upTo, what) => serviceAt(shard).clear(upTo, what, caller),
     }),

@@ -1,6 +1,13 @@
 /** leases: locks with a TTL and a fencing token, their queues of waiters, and fenced writes. */
 export { acquire } from './acquire.js';
-export { checkUnexpired, fenceWrite, ownFence, readFence } from './fenced-write.js';
+export {
+  brokenFence,
+  checkHolders,
+  checkUnexpired,
+  fenceWrite,
+  ownFence,
+  readFence,
+} from './fenced-write.js';
 export { HeldLease, type Lease } from './held-lease.js';
 export { HeldLeases } from './held-leases.js';
 export { LeaseArbiter, uniqueId } from './lease-arbiter.js';

@@ -59,6 +59,7 @@ const registry = {
   THEMIS_CLOSED: { retryable: false, status: 'UNAVAILABLE' }, // The component was closed before or during the call.
   THEMIS_CLUSTER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another cluster answers at the addresses of the nodes; nothing was sent to it. Connect again.
   THEMIS_COLLECTION_CHANGED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The store has another definition of a collection or index than the program, or none any more.
+  THEMIS_COMMIT_REFUSED: { retryable: false, status: 'FAILED_PRECONDITION' }, // An operation of `commit` refuses it; nothing was written. `hints` has `at`, `reason` and `sums`.
   THEMIS_CONFIG_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // An option is unknown, of the wrong type or out of range.
   THEMIS_CURSOR_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // The cursor of a page is malformed, or of another range.
   THEMIS_DEADLINE_EXCEEDED: { retryable: true, status: 'DEADLINE_EXCEEDED', outcome: 'unknown' }, // The work did not finish in the time given.
@@ -152,6 +153,8 @@ export interface ErasureHold {
   readonly shard?: number | undefined;
 }
 
+export type CommitRefusal = 'exists' | 'changed' | 'limit' | 'unique';
+
 /** Machine-readable details of an error. */
 export interface ErrorHints {
   /** For THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID: the fields at fault. */
@@ -162,6 +165,12 @@ export interface ErrorHints {
   readonly keys?: readonly (readonly unknown[])[] | undefined;
   /** For a `putMany` that one record has failed: the index of that record in the array. */
   readonly record?: number | undefined;
+  /** For THEMIS_COMMIT_REFUSED: the index of the first operation that refuses. */
+  readonly at?: number | undefined;
+  /** For THEMIS_COMMIT_REFUSED: a failed `ifAbsent`, `ifVersion`, `min` or `max`, or unique index. */
+  readonly reason?: CommitRefusal | undefined;
+  /** For THEMIS_COMMIT_REFUSED: at the index of each increment, the stored value of its counter. */
+  readonly sums?: readonly (number | undefined)[] | undefined;
   /** For THEMIS_PERMISSION_DENIED: the sublevels to which the client is confined. */
   readonly sublevels?: readonly string[] | undefined;
   /** For THEMIS_NOT_LEADER: the leader, if known. */

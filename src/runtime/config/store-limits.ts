@@ -211,8 +211,10 @@ export const tickEntriesMax = 1_024;
 export const overlayStepOperationsMax = 512;
 /** The same for the bytes of all pending operations. */
 export const overlayBytesMax = 512 * KiB;
-/** Conditions, or planned operations, of a write that is checked within its call. */
-export const immediateKeysMax = 256;
+/** Steps of a command that is decided within one tick. A longer one is a transaction. */
+export const commandStepsMax = 512;
+/** Steps of the commands that share one transaction over shards. */
+export const mergedStepsMax = 2_048;
 /** Reads, and writes, of a lean attempt. It searches its writes linearly. */
 export const leanKeysMax = 512;
 export const leanBytesMax = MiB;

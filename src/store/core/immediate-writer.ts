@@ -1,7 +1,7 @@
 /**
  * Checks a write and proposes it within one tick. No other write can come between, so the write is
- * serializable without a latch, a lock or a retry. Conditional writes, increments, the saves of
- * collections and the first attempts of transactions try this first.
+ * serializable without a latch, a lock or a retry. Commands and the first attempts of
+ * transactions try this first.
  *
  * One rule decides: a write that would have to wait for anything gets null. Nothing is written
  * then, and the caller runs the general path, which also reports every refusal. A write waits for
@@ -12,17 +12,17 @@
  *
  * The reads see proposed values. The log keeps its order, so the write commits only if they do.
  */
-import {
-  nameOf,
-  type OnVersion,
-  type TransactionOperation,
-  type VersionRead,
-} from '../../protocols/transaction/index.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { far, type HasExpired } from '../../storage/state/index.js';
-import type { ImmediateWrites, NearGet, WritePlan } from '../contract/index.js';
-import { type Increment, type OrderedWrites, planIncrement } from '../writes/index.js';
+import { far } from '../../storage/state/index.js';
+import {
+  type CommandOutcome,
+  decideSteps,
+  type OrderedWrites,
+  type StoreCommand,
+} from '../writes/index.js';
+import { CommandReads } from './command-reads.js';
 import type { Committer } from './committer.js';
 import type { StoreShard } from './store-shard.js';
 
@@ -35,55 +35,28 @@ export interface ImmediateWriterDeps {
   readonly hasTurnOn: (operations: readonly TransactionOperation[]) => boolean;
 }
 
-export class ImmediateWriter implements ImmediateWrites {
+export class ImmediateWriter {
   readonly #deps: ImmediateWriterDeps;
-  /** The time by which the running check judges expiries; null until it meets one. */
-  #wallMs: number | null = null;
-  /** The earliest expiry among the values that the running check has read. */
-  #firstExpiryMs = Number.POSITIVE_INFINITY;
 
   constructor(deps: ImmediateWriterDeps) {
     this.#deps = deps;
   }
 
-  writeIf(
-    conditions: readonly VersionRead[],
-    operations: readonly TransactionOperation[],
-    onVersion?: OnVersion,
-  ): Promise<void> | null {
-    if (conditions.length > limits.immediateKeysMax) return null;
-    const shard = this.#beginCheck();
-    for (const { key, version } of conditions) {
-      if (shard.versionNear(key, this.#hasExpired) !== version) return null;
-    }
-    const floor = onVersion === undefined ? 0 : shard.floorNear();
-    if (floor === far) return null;
-    const written = this.commit(operations, this.#firstExpiryMs);
-    if (written !== null) onVersion?.(floor + shard.proposedVersion);
-    return written;
+  /** See `Commands.atOnce`. */
+  command({ plan, wantsVersion }: StoreCommand): Promise<CommandOutcome> | null {
+    const shard = this.#deps.shard();
+    const reads = new CommandReads(shard);
+    const steps = plan((key) => reads.stored(key).value);
+    if (steps.length > limits.commandStepsMax) return null;
+    const { outcome, operations } = decideSteps(steps, reads);
+    const floor = wantsVersion ? shard.floorNear() : 0;
+    if (!reads.areComplete || outcome.kind !== 'written' || floor === far) return null;
+    const written = this.commit(operations, reads.firstExpiryMs);
+    const result = wantsVersion ? { ...outcome, version: floor + shard.proposedVersion } : outcome;
+    return written?.then(() => result) ?? null;
   }
 
-  writePlanned(plan: WritePlan): Promise<void> | null {
-    this.#beginCheck();
-    const operations = plan(this.#get);
-    if (operations === null || operations.length > limits.immediateKeysMax) return null;
-    return this.commit(operations, this.#firstExpiryMs);
-  }
-
-  increment(
-    increment: Increment,
-    beside: readonly TransactionOperation[] = [],
-  ): Promise<number> | null {
-    this.#beginCheck();
-    const stored = this.#get(increment.key);
-    if (stored === far) return null;
-    const expiresMs = this.#firstExpiryMs;
-    const kept = Number.isFinite(expiresMs) ? expiresMs : undefined;
-    const planned = planIncrement(increment, stored, kept);
-    if (typeof planned === 'string') return null;
-    return this.commit([planned.put, ...beside], expiresMs)?.then(() => planned.sum) ?? null;
-  }
-
+  /** The caller has validated its reads in this tick. The first of them expires at `expiresMs`. */
   commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null {
     const { committer, order, inlineBytesMax, hasTurnOn } = this.#deps;
     // Only the commit of a write shows that the values which it has read are committed.
@@ -98,23 +71,6 @@ export class ImmediateWriter implements ImmediateWrites {
     if (expires && written !== null) shard.raiseHorizon(shard.proposedVersion, expiresMs);
     return written;
   }
-
-  #beginCheck(): StoreShard {
-    this.#wallMs = null;
-    this.#firstExpiryMs = Number.POSITIVE_INFINITY;
-    return this.#deps.shard();
-  }
-
-  readonly #get: NearGet = (key) => this.#deps.shard().getNear(nameOf(key), key, this.#hasExpired);
-
-  readonly #hasExpired: HasExpired = (expiresMs, key) => {
-    if (expiresMs === 0) return false;
-    const shard = this.#deps.shard();
-    this.#wallMs ??= shard.wallMs;
-    if (expiresMs <= this.#wallMs) shard.turns.foundExpired(key, expiresMs);
-    else this.#firstExpiryMs = Math.min(this.#firstExpiryMs, expiresMs);
-    return expiresMs <= this.#wallMs;
-  };
 
   readonly #propose = (operations: readonly TransactionOperation[]): Promise<void> | null => {
     try {

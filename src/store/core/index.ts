@@ -98,6 +98,7 @@ export {
 } from './metrics/metric-export.js';
 export { Metrics } from './metrics/metrics.js';
 export { adviseSharing, loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
+export { type CommandHost, decideAtShard } from './shard-commands.js';
 export { logRepair, stateRepairs } from './start-repairs.js';
 export { findSnapshots, type SnapshotSurvey } from './state/snapshot-tasks.js';
 export { StateClient, type StateListener } from './state/state-client.js';

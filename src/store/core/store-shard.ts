@@ -223,6 +223,20 @@ export class StoreShard implements TransactionShard {
     return value;
   }
 
+  /** `getNear` for a command. It ignores locks, and the budget of reads: see `readTurn`. */
+  getForWrite(key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far {
+    const { reader, log, metrics } = this.#deps;
+    const value = reader.getForWrite(key, log.proposedIndex, hasExpired);
+    if (value === far || value instanceof BlobReference) return far;
+    metrics.operations.get.inc();
+    return value;
+  }
+
+  /** A command that writes nothing awaits this, so that a loop of them lets the event loop turn. */
+  get readTurn(): Promise<void> | null {
+    return this.#deps.reader.turn;
+  }
+
   get wallMs(): number {
     return this.#deps.reader.wallMs;
   }

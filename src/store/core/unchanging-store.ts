@@ -23,6 +23,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
     put: refuse,
     delete: refuse,
     write: refuse,
+    commands: { atOnce: () => null, run: refuse },
     clear: refuse,
     putStream: refuse,
     takeSnapshot: refuse,

@@ -1,6 +1,6 @@
 /**
- * The arithmetic of `increment`, for every place that runs it: a plain store, a shard's leader and
- * a transaction. A counter is stored as decimal digits, as `String` and JSON write an integer.
+ * The arithmetic of `increment`, for commands and for `tx.increment`.
+ * A counter is stored as decimal digits, as `String` and JSON write an integer.
  */
 import { bufferOf } from '../../runtime/base/index.js';
 

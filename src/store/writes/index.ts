@@ -3,13 +3,27 @@
  * Invariants: no write overtakes an earlier call on one of its keys.
  */
 
+export {
+  asNoCounter,
+  type DecidedCommands,
+  decideCommands,
+  transactCommand,
+  transactCommands,
+} from './command-transaction.js';
+export {
+  type BeforeSend,
+  type CommandPlan,
+  CommandRunner,
+  type Commands,
+  type CommandTerms,
+  type PlanGet,
+  type SendSteps,
+  type StoreCommand,
+} from './commands.js';
 export { CommitWindow, type WriteLimits } from './commit-window.js';
 export {
-  counterValue,
   type Increment,
-  type IncrementOutcome,
   type IncrementRefusal,
-  type PlannedIncrement,
   planIncrement,
 } from './increment.js';
 export { isKeyList, type Latch } from './latches.js';
@@ -21,6 +35,27 @@ export {
   type WriteHooks,
   type WriteOrder,
 } from './ordered-writes.js';
+export { runOwnTransaction } from './own-transaction.js';
+export {
+  type AddStep,
+  absentKey,
+  type CommandDecision,
+  type CommandOutcome,
+  commandKind,
+  decideSteps,
+  isAddition,
+  loggedSums,
+  type RefusedCommand,
+  readsKey,
+  type Step,
+  type StepReader,
+  type StoredKey,
+  stepBytes,
+  stepRefusals,
+  sumsLost,
+  type WrittenCommand,
+  writesOf,
+} from './steps.js';
 export { type SourceOptions, type StreamExpiry, StreamSource } from './stream-source.js';
 export { checkTtl, expiryOf, isTime, type Lifetime, stoppedClock } from './time-to-live.js';
 export {

@@ -12,6 +12,7 @@ import { storeOf } from '../../../src/api/database/copied-store.js';
 import { open, type Themis, type Transaction } from '../../../src/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { hashBytes } from '../../../src/storage/state/index.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import {
   findAnomalies,
   type ListStep,
@@ -60,7 +61,7 @@ const outcome = (call: Promise<unknown>) =>
 
 async function openSubject(isImmediate: boolean) {
   const db = await open(temporaryFolder(), { inlineBytesMax, durability: 'buffered' });
-  const immediate = must(storeOf(db).immediate, 'a plain store has immediate writes');
+  const { immediate } = storeOf(db) as PlainStore;
   const commit = immediate.commit.bind(immediate);
   const indexes = { seat: { fields: ['seat'], unique: true } } as const;
   const tickets = await db.collection('tickets', { key: ['id'], indexes });

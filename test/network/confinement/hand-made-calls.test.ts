@@ -1,5 +1,6 @@
 /** The node decides: calls of a confined client that no router has checked. */
 // real-time: nodes on sockets, with TLS
+
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
@@ -25,6 +26,7 @@ import { limits } from '../../../src/runtime/config/index.js';
 import { noListener } from '../../../src/runtime/io/index.js';
 import { BlobReference } from '../../../src/storage/state/index.js';
 import { commitsOf } from '../../../src/store/watch/index.js';
+import type { Step } from '../../../src/store/writes/index.js';
 import { eventually } from '../../deploy/eventually.js';
 import { identities, ownerOf, TwoApplications } from './two-applications.js';
 
@@ -238,12 +240,23 @@ for (const who of ['admin', 'shop'] as const) {
       if (failure !== null) throw failure;
     };
     const increment = { kind: 'increment', key: b(key), by: 1, expiresMs: undefined } as const;
+    const steps: Step[] = [
+      { ...increment, type: 'add', min: -Infinity, max: Infinity },
+      { type: 'put', key: b(key), value: b('1') },
+      { type: 'del', key: b(key) },
+      { type: 'check', key: b(key), version: 0 },
+      { type: 'assume', key: b(key), value: undefined },
+    ];
+    const number = { session, sequence: 1, name };
     const calls = [
       caller.call(methods.writeInSession, shard, client, 1, 0, operations),
       caller.call(methods.writeInSession, shard, client, 1, 0, [{ type: 'del', key: b(key) }]),
       caller.call(methods.clearUpTo, shard, 1, [b(key)]),
       commit('two-phase', part),
-      caller.call(methods.command, shard, { session, sequence: 1, name }, increment),
+      caller.call(methods.earlierCommand, shard, number, increment),
+      ...steps.map((step) => {
+        return caller.call(methods.command, shard, number, { steps: [step], wantsVersion: false });
+      }),
       caller.call(methods.lease, shard, { kind: 'release', name: key, token: 1 }),
     ];
     const outcomes = await Promise.all(calls.map(outcomeOf));

@@ -20,8 +20,8 @@ import {
 } from '../../../src/storage/state/index.js';
 import type {
   CommandNumber,
-  CommandOutcome,
   KeyRequest,
+  LeaderOutcome,
 } from '../../../src/store/contract/index.js';
 import { SnapshotPins } from '../../../src/store/scans/index.js';
 import { PageCommands } from '../../../src/store/watch/index.js';
@@ -29,14 +29,21 @@ import { StreamSource } from '../../../src/store/writes/index.js';
 
 export const timers = nodeTimers();
 /** By the sequence of the command, from 1. */
-const commandOutcomes: readonly CommandOutcome[] = [
-  { kind: 'written', result: 300 },
-  { kind: 'conflict', at: 0, version: 201 },
+const commandOutcomes: readonly LeaderOutcome[] = [
+  { kind: 'written', sums: [], version: 300 },
+  { kind: 'refused', at: 0, reason: 'version', sums: [], version: 201 },
   { kind: 'declined' },
   { kind: 'closed' },
-  { kind: 'written', result: -200 },
-  { kind: 'not-integer' },
-  { kind: 'overflow' },
+  { kind: 'written', sums: [-200], version: 0 },
+  { kind: 'refused', at: 0, reason: 'not-integer', sums: [0], version: 0 },
+  { kind: 'refused', at: 0, reason: 'overflow', sums: [200], version: 0 },
+  {
+    kind: 'stale',
+    found: [
+      { at: 4, value: null },
+      { at: 5, value: Buffer.from('1') },
+    ],
+  },
 ];
 
 export const b = (text: string): Buffer => Buffer.from(text);
@@ -369,6 +376,7 @@ export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
     ...Object.fromEntries(['put', 'delete', 'write', 'clear'].map((name) => [name, gives()])),
     get: async (key: Buffer) => valueAt(key),
     has: async (key: Buffer) => valueAt(key) !== undefined,
+    commands: { run: gives(commandOutcomes[0]) },
     putStream,
     getStream: chunks,
     query: ({ join, condition }: JoinQuery, visitor: EntryVisitor) => {

@@ -95,15 +95,14 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   commitForVersion: 'transaction:"a" <a> {gte:<a>} <b> ticket:6 transaction:"b"',
   endAttemptForVersion: '<a> <b>',
   join: '{gte:<a> lt:<z>} {gte:<r> lt:<s>} <a>',
-  writeIf: '<absent>',
-  increment: '<count> <receipt>',
   readKey: '<key>',
   readKeys: '<a> <none> <empty>',
   scanShards: '{gte:<a> lt:<z> reverse:true}',
   joinShards: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
   keyOfValue: 'manifest:<manifest>',
-  command: 'writeSession:200 transaction:"a" <c> <a> <b> <n>',
-  incrementAtOwner: '<count> <receipt>',
+  earlierCommand: 'writeSession:200 transaction:"a" <c> <a> <b> <n>',
+  command: 'writeSession:200 transaction:"a" <c> <a> <b> <n> <d> <e> <r>',
+  commandAtOwner: '<c> <a> <b> <n> <d> <e> <r>',
 };
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {

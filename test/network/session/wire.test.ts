@@ -8,6 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Caller } from '../../../src/network/frames/index.js';
 import { atShard, proxyOf } from '../../../src/network/session/calls/binding.js';
+import type { EarlierCommand } from '../../../src/network/session/calls/command-codecs.js';
 import { methods } from '../../../src/network/session/calls/table.js';
 import {
   askNodes,
@@ -27,7 +28,7 @@ import {
   JoinedCopies,
   type StoreCursor,
 } from '../../../src/storage/state/index.js';
-import type { OpenedRanges } from '../../../src/store/contract/index.js';
+import type { OpenedRanges, ShardCommand } from '../../../src/store/contract/index.js';
 import type { ChangeFeed } from '../../../src/store/watch/index.js';
 import { StreamSource } from '../../../src/store/writes/index.js';
 import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.js';
@@ -46,6 +47,28 @@ const earlier = proxyOf(
   'earlierCommits',
   atShard(async (work) => work(node.caller()), 130),
 );
+const earlierCommand = (sequence: number, command: EarlierCommand) =>
+  node.caller().call(methods.earlierCommand, 130, { session: 200, sequence, name: 'a' }, command);
+const command: ShardCommand = {
+  wantsVersion: true,
+  steps: [
+    { type: 'check', key: b('c'), version: 200 },
+    { type: 'put', key: b('a'), value: b('1'), expiresMs: 5_000 },
+    { type: 'del', key: b('b') },
+    {
+      type: 'add',
+      key: b('n'),
+      by: -3,
+      min: -9,
+      max: Infinity,
+      expiresMs: 5_000,
+      addsExpiry: true,
+    },
+    { type: 'assume', key: b('d'), value: b('') },
+    { type: 'assume', key: b('e'), value: undefined },
+    { type: 'refuse', key: b('r') },
+  ],
+};
 const caller = new Caller(recorder.connect(stubbedStore(recorder)), loop);
 const store = new RemoteStore(new DirectLink(caller));
 const policy = { clock: nodeClock(), timers } as never;
@@ -400,14 +423,6 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     'progress of the archive': () => node.archiveProgress(),
     ...joinSteps,
     'a step of an erasure': () => node.erase({ step: 'begin' }),
-    'a conditional write at the owner': () => {
-      const put = { type: 'put', key: b('absent'), value: b('1') } as const;
-      return caller.call(methods.writeIf, [{ key: put.key, version: 0 }], [put]);
-    },
-    'an increment at the owner': () => {
-      const receipt = { type: 'del', key: b('receipt') } as const;
-      return caller.call(methods.increment, b('count'), 5_000, [receipt], -3);
-    },
     'named values': () => shard.namedValues([1, 200]),
     'read an entry': () => shard.readKey({ isEntry: true, confirms: false }, b('key')),
     'read a missing key': () => shard.readKey({ isEntry: false, confirms: true }, b('key')),
@@ -428,28 +443,19 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     'conditional commands': () => {
       const conditions = [{ key: b('c'), version: 200 }];
       const command = { kind: 'writeIf', conditions, operations, wantsVersion: true } as const;
-      return Promise.all(
-        [1, 2, 3, 4].map((sequence) =>
-          shard.command({ session: 200, sequence, name: 'a' }, command),
-        ),
-      );
+      return Promise.all([1, 2, 3, 4].map((sequence) => earlierCommand(sequence, command)));
     },
     increments: () => {
       const command = { kind: 'increment', key: b('n'), by: -3, expiresMs: 5_000 } as const;
-      return Promise.all(
-        [5, 6, 7].map((sequence) => shard.command({ session: 200, sequence, name: 'a' }, command)),
-      );
+      return Promise.all([5, 6, 7].map((sequence) => earlierCommand(sequence, command)));
     },
     'the key of a value': () => node.keyOfValue(b('manifest')),
-    'an expiring increment': () => {
-      const number = { session: 200, sequence: 5, name: 'a' };
-      const increment = { key: b('n'), by: -3, expiresMs: 5_000, addsExpiry: true };
-      return shard.command(number, { kind: 'increment', ...increment });
+    commands: () => {
+      const send = (sequence: number) =>
+        shard.command({ session: 200, sequence, name: 'a' }, command);
+      return Promise.all([1, 2, 3, 4, 5, 8].map(send));
     },
-    'an expiring increment at the owner': () => {
-      const receipt = { type: 'del', key: b('receipt') } as const;
-      return caller.call(methods.incrementAtOwner, b('count'), 5_000, [receipt], true, -3);
-    },
+    'a command at the owner': () => caller.call(methods.commandAtOwner, command),
   };
   const release = keepProcessAlive();
   try {

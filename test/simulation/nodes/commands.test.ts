@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import { CallCheck } from '../../../src/network/session/session-guard.js';
 import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { ShardService } from '../../../src/store/contract/index.js';
+import type { ShardCommand, ShardService } from '../../../src/store/contract/index.js';
 import { testProbes } from '../probe-table.js';
 import { spyOn } from './call-counts.js';
 import { DirectedCluster } from './directed-cluster.js';
@@ -18,6 +18,12 @@ const withOneShard = (script: (cluster: DirectedCluster) => void) =>
   DirectedCluster.with(1, script, {}, { layout });
 const outcomeOf = (call: Promise<unknown>) => call.catch(codeOf);
 const ifAbsent = { ifAbsent: true };
+const add = (key: string, by: number) => ({ type: 'increment', key, by }) as const;
+const unbounded = { min: -Infinity, max: Infinity, expiresMs: undefined };
+const increment: ShardCommand = {
+  steps: [{ type: 'add', key: Buffer.from('count'), by: 1, ...unbounded }],
+  wantsVersion: false,
+};
 
 function secondClient(cluster: DirectedCluster) {
   const { land, machines, run } = cluster;
@@ -77,6 +83,8 @@ test('a command is one call, also if it is refused, and after a long pause', () 
       () => db.del('key', { ifVersion: version }),
       () => db.batch(['a', 'b'].map((key) => ({ type: 'put', key, value: key, ...ifAbsent }))),
       () => db.increment('count'),
+      () => db.commit([add('count', 1), add('other', 2), { type: 'del', key: 'b' }]),
+      () => assert.rejects(db.commit([{ ...add('count', 1), max: 0 }])),
       () => assert.rejects(db.increment('a'), { code: 'THEMIS_VALUE_NOT_INTEGER' }),
     ];
     for (const [at, command] of commands.entries()) {
@@ -153,11 +161,14 @@ for (const [fault, strike] of Object.entries(faults)) {
         const calls: Promise<unknown>[] = [];
         strike(cluster, () => {
           calls.push(db.increment('count', 2), db.putVersioned('versioned', '', ifAbsent));
+          calls.push(db.commit([add('x', 5), add('y', -1), add('x', 2)]));
           calls.push(db.put('plain', '', ifAbsent));
         });
-        const [sum, version] = cluster.wait(Promise.all(calls));
+        const [sum, version, committed] = cluster.wait(Promise.all(calls));
         cluster.land.heal();
         cluster.pass(6_000);
+        assert.deepEqual(committed, { sums: [5, -1, 7] });
+        assert.deepEqual(cluster.wait(db.getMany(['x', 'y'])), ['7', '-1']);
         assert.equal(sum, 42);
         assert.equal(cluster.wait(db.get('count')), '42');
         assert.equal(version, cluster.wait(db.getEntry('versioned'))?.version);
@@ -181,8 +192,6 @@ test('a command that arrives after its session was attached is not written', () 
     cluster.wait(cluster.db.put('key', ''));
     const service = leaderService(cluster);
     const { session } = cluster.wait(service.openCommands());
-    const key = Buffer.from('count');
-    const increment = { kind: 'increment', key, by: 1, expiresMs: undefined } as const;
     const send = (sequence: number) =>
       service.command({ session, sequence, name: `n${sequence}` }, increment);
     // A turn on the key makes the first command wait at the leader.
@@ -213,14 +222,8 @@ test('a session stays closed when its leader leads again', () =>
       cluster.pass(300);
       assert.equal(cluster.leaderOf(1), to);
     }
-    const late = {
-      kind: 'increment',
-      key: Buffer.from('count'),
-      by: 1,
-      expiresMs: undefined,
-    } as const;
     assert.equal(
-      cluster.wait(service.command({ session, sequence: 1, name: 'late' }, late)).outcome.kind,
+      cluster.wait(service.command({ session, sequence: 1, name: 'late' }, increment)).outcome.kind,
       'closed',
     );
   }));

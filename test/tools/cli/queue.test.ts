@@ -65,7 +65,9 @@ test('the job of a dead worker waits from the end of its claim', async () => {
     const store = new JobStore(db, 'mails');
     const slot = ['run', Date.now() - 5_000, 0, 'a'];
     const state = { token: 't', slot, dueMs: 0, priority: 0, attempts: 1, claim: 'dead' };
-    await store.states.transaction((tx) => store.move(tx, [{ id: 'a', old: undefined, state }]));
+    await store.states.transaction((tx) =>
+      store.write(tx, store.movedWrites([{ id: 'a', old: undefined, state }])),
+    );
     const { waiting, running, longestWaitMs } = await openQueue(db, 'mails').stats();
     assert.equal([waiting, running, longestWaitMs >= 5_000], [1, 0, true]);
   });

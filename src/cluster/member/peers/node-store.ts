@@ -4,7 +4,13 @@
  */
 
 import type { CallPolicy } from '../../../network/resilience/index.js';
-import { groupOf, type NodeRecord, slotOf } from '../../../protocols/metadata/index.js';
+import {
+  clusterLevel,
+  featureLevel,
+  groupOf,
+  type NodeRecord,
+  slotOf,
+} from '../../../protocols/metadata/index.js';
 import { isThemisError, must } from '../../../runtime/base/index.js';
 import type { KindNumber } from '../../../runtime/slo/index.js';
 import type { ShardService } from '../../../store/contract/index.js';
@@ -54,6 +60,7 @@ export class NodeStore extends RoutedStore {
         refresh: () => node.gossip.round(),
       },
       form: 'node',
+      isUpgraded: () => clusterLevel(node.record.current) >= featureLevel,
       commitCalls: engine.monitor.calls,
       writeLimits: node.environment.archiver?.backpressure,
     });

@@ -58,9 +58,10 @@ import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
 import {
+  commandKind,
   throttledBytes,
-  type WriteOperation,
   type WriteThrottle,
+  writesOf,
 } from '../../../store/writes/index.js';
 import {
   claimOf,
@@ -146,11 +147,9 @@ export class ReplicaService implements ShardService {
     return this.#atLeader(() => this.#owning().openCommands());
   }
 
-  /** A conditional write counts as the transaction that it replaces. */
   command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer> {
-    const kind = command.kind === 'writeIf' ? kinds.transaction : kinds.write;
-    const written: readonly WriteOperation[] =
-      command.kind === 'writeIf' ? command.operations : [{ type: 'del', key: command.key }];
+    const kind = commandKind(command.steps);
+    const written = writesOf(command.steps);
     const { replica, isServing } = this.#host;
     const isCall = isServing && replica?.commands.isOpen(number.session) && isUserWrite(written);
     if (!isCall) return this.#command(number, command);

@@ -173,13 +173,18 @@ export const operationsWithManifests = withManifests(
 export const commandNumber = argument(commands.commandNumber, ({ session, name }) => {
   return [...named('writeSession', session), ...named('transaction', name)];
 });
-export const command = argument(commands.command, (one) => {
+export const command = argument(commands.command, ({ steps }) => {
+  return steps.map(({ type, key }): CallTarget => {
+    if (type === 'put' || type === 'add') return keyTarget(key);
+    return type === 'del' ? { kind: 'key', key, use: 'delete' } : readTarget(key);
+  });
+});
+export const earlierCommand = argument(commands.earlierCommand, (one) => {
   if (one.kind === 'increment') return [keyTarget(one.key)];
   return [...one.conditions.map(({ key }) => readTarget(key)), ...operationTargets(one.operations)];
 });
 
 // Commits.
-export const conditions = argument(t.conditions, (all) => all.map(({ key }) => keyTarget(key)));
 export const trackRequest = argument(tracked.trackRequest, ({ keys, span }) => {
   return [...keys.map(keyTarget), ...(span === null ? [] : [spanTarget(span)])];
 });

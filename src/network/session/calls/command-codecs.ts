@@ -1,14 +1,32 @@
 /** Commands and their answers as bytes. The index of a kind in its list is its number. */
+import type { TransactionOperation, VersionRead } from '../../../protocols/transaction/index.js';
 import { malformed } from '../../../runtime/base/index.js';
-import { bytes, type Codec, fields, flag, kindsOf, varint } from '../../../runtime/codec/index.js';
+import {
+  bytes,
+  type Codec,
+  fields,
+  flag,
+  kindsOf,
+  listOf,
+  orNull,
+  varint,
+} from '../../../runtime/codec/index.js';
 import type {
   CommandAnswer,
   CommandNumber,
-  CommandOutcome,
   CommandSession,
+  LeaderOutcome,
   ShardCommand,
 } from '../../../store/contract/index.js';
-import { expiry, trailing } from './codecs.js';
+import {
+  type CommandOutcome,
+  type Increment,
+  type IncrementRefusal,
+  type RefusedCommand,
+  type Step,
+  stepRefusals,
+} from '../../../store/writes/index.js';
+import { expiry } from './codecs.js';
 import { conditions, copiedOperations, transactionName } from './commit-codecs.js';
 
 /** A flag for the minus sign, and the absolute value. */
@@ -22,33 +40,130 @@ const integer: Codec<number> = {
 
 const unknownKind = (kind: number) => malformed(`No command or outcome has the kind ${kind}.`);
 
+const stepTypes = ['put', 'del', 'add', 'check', 'assume', 'refuse'] as const;
+/** The first byte of a step has its type in the low bits, and then these flags. */
+const [typeMask, hasValue, hasMin, hasMax, addsExpiry] = [0x07, 0x08, 0x10, 0x20, 0x40];
+
+function flagsOf(step: Step): number {
+  if (step.type === 'assume') return step.value === undefined ? 0 : hasValue;
+  if (step.type !== 'add') return 0;
+  const bounds = (step.min > -Infinity ? hasMin : 0) | (step.max < Infinity ? hasMax : 0);
+  return bounds | (step.addsExpiry ? addsExpiry : 0);
+}
+
+/** Keys and values are views of the frame. */
+const step: Codec<Step> = {
+  write: (body, one) => {
+    const flags = flagsOf(one);
+    body.u8(stepTypes.indexOf(one.type) | flags);
+    body.blob(one.key);
+    if ((one.type === 'put' || one.type === 'assume') && one.value) body.blob(one.value);
+    if (one.type === 'put' || one.type === 'add') expiry.write(body, one.expiresMs);
+    if (one.type === 'check') body.varint(one.version);
+    if (one.type !== 'add') return;
+    integer.write(body, one.by);
+    if (flags & hasMin) integer.write(body, one.min);
+    if (flags & hasMax) integer.write(body, one.max);
+  },
+  read: (body) => {
+    const flags = body.u8();
+    const type = stepTypes[flags & typeMask];
+    const key = body.blob();
+    switch (type) {
+      case undefined:
+        throw malformed(`No step has the type ${flags & typeMask}.`);
+      case 'put':
+        return { type, key, value: body.blob(), expiresMs: expiry.read(body) };
+      case 'check':
+        return { type, key, version: body.varint() };
+      case 'assume':
+        return { type, key, value: flags & hasValue ? body.blob() : undefined };
+      case 'add':
+        return {
+          type,
+          key,
+          expiresMs: expiry.read(body),
+          addsExpiry: (flags & addsExpiry) !== 0,
+          by: integer.read(body),
+          min: flags & hasMin ? integer.read(body) : -Infinity,
+          max: flags & hasMax ? integer.read(body) : Infinity,
+        };
+      default:
+        return { type, key };
+    }
+  },
+};
+
+const reason: Codec<RefusedCommand['reason']> = {
+  write: (body, value) => body.u8(stepRefusals.indexOf(value)),
+  read: (body) => {
+    const value = stepRefusals[body.u8()];
+    if (value === undefined) throw malformed('A command was refused for an unknown reason.');
+    return value;
+  },
+};
+
+const sums: Codec<readonly number[]> = listOf(integer);
+const outcomeKinds = {
+  written: { sums, version: varint },
+  refused: { at: varint, reason, sums, version: varint },
+  stale: { found: listOf(fields({ at: varint, value: orNull(bytes) })) },
+};
+
 export const commandNumber = fields<CommandNumber>({
   session: varint,
   sequence: varint,
   name: transactionName,
 });
 export const commandSession = fields<CommandSession>({ session: varint, committed: varint });
+export const command = fields<ShardCommand>({ wantsVersion: flag, steps: listOf(step) });
+export const commandOutcome = kindsOf<CommandOutcome>(outcomeKinds, 0, unknownKind);
+export const commandAnswer = fields<CommandAnswer>({
+  committed: varint,
+  outcome: kindsOf<LeaderOutcome>({ ...outcomeKinds, declined: {}, closed: {} }, 0, unknownKind),
+});
 
-export const command = kindsOf<ShardCommand>(
+// The calls of the previous release: see earlier-commands.ts.
+
+export type EarlierCommand =
+  | {
+      readonly kind: 'writeIf';
+      readonly conditions: readonly VersionRead[];
+      readonly operations: readonly TransactionOperation[];
+      readonly wantsVersion: boolean;
+    }
+  | ({ readonly kind: 'increment' } & Omit<Increment, 'addsExpiry'>);
+
+export interface EarlierAnswer {
+  readonly committed: number;
+  /** `result` is the sum of an increment, or else the version. */
+  readonly outcome:
+    | { readonly kind: 'written'; readonly result: number }
+    | { readonly kind: 'conflict'; readonly at: number; readonly version: number }
+    | { readonly kind: IncrementRefusal | 'declined' | 'closed' };
+}
+
+export const earlierCommand = kindsOf<EarlierCommand>(
   {
     writeIf: { conditions, operations: copiedOperations, wantsVersion: flag },
-    increment: { key: bytes, by: integer, expiresMs: expiry, addsExpiry: trailing(flag) },
+    increment: { key: bytes, by: integer, expiresMs: expiry },
   },
   0,
   unknownKind,
 );
 
-const outcome = kindsOf<CommandOutcome>(
-  {
-    written: { result: integer },
-    conflict: { at: varint, version: varint },
-    'not-integer': {},
-    overflow: {},
-    declined: {},
-    closed: {},
-  },
-  0,
-  unknownKind,
-);
-
-export const commandAnswer = fields<CommandAnswer>({ committed: varint, outcome });
+export const earlierAnswer = fields<EarlierAnswer>({
+  committed: varint,
+  outcome: kindsOf<EarlierAnswer['outcome']>(
+    {
+      written: { result: integer },
+      conflict: { at: varint, version: varint },
+      'not-integer': {},
+      overflow: {},
+      declined: {},
+      closed: {},
+    },
+    0,
+    unknownKind,
+  ),
+});

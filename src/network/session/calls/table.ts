@@ -50,7 +50,7 @@ import type { Right } from '../../security/index.js';
 import type { Argument, CallTarget } from './arguments.js';
 import * as a from './arguments.js';
 import * as c from './codecs.js';
-import { commandAnswer, commandSession } from './command-codecs.js';
+import { commandAnswer, commandOutcome, commandSession, earlierAnswer } from './command-codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
 import { comparisonRequest } from './json-codecs.js';
@@ -157,7 +157,6 @@ const payload = plain(c.lastView);
 const expiry = plain(c.expiry);
 const byteRange = plain(c.byteRange);
 const fragment = plain(c.fragmentName);
-const amount = plain(json<number>());
 const anyJson = plain(json<unknown>());
 /** The session, the sequence of the write, and that of the write before it. */
 const inSession = [a.writeSession, a.number, a.number] as const;
@@ -167,7 +166,6 @@ const aNumber = answerOf(varint);
 const aNumberOrNull = answerOf(varintOrNull);
 const flags = answerOf(allOf(flag));
 const parts = jsonAnswer<readonly TransactionPart[]>();
-const sum = jsonAnswer<number | false | null>();
 const bytesOrNone = orDone(undefined, rawAnswer);
 
 const changes = { changes: 'shard' } as const;
@@ -232,19 +230,7 @@ export const methods = {
   put: row(40, owner, [a.keyView, payload], done, isWrite),
   delete: row(41, owner, [a.lastKeyView], done, isWrite),
   write: row(42, owner, [a.operations], done, isWrite),
-  /** `ImmediateWrites.writeIf`. Answers 1 if it has written, 0 if not, null if it never will. */
-  writeIf: row(54, owner, [a.conditions, a.operations], aNumberOrNull, isWrite),
-  /**
-   * `ImmediateWrites.increment`, with the expiry of a new key, `addsExpiry`, and last the amount.
-   * Answers the sum; false if it has not written, null if it never will.
-   */
-  incrementAtOwner: row(
-    56,
-    owner,
-    [a.keyView, expiry, a.operations, plain(flag), amount],
-    sum,
-    isWrite,
-  ),
+  commandAtOwner: row(57, owner, [a.command], answerOf(commandOutcome), isWrite),
   clear: row(43, owner, [plain(c.countLimit), point, range], done, isWrite),
   has: row(44, owner, [point, a.lastKeyView], c.yesOrNo),
   /** Answers null if memory cannot. */
@@ -283,7 +269,7 @@ export const methods = {
     ...changes,
     binds: 'shard.openCommands',
   }),
-  command: row(165, both.inside, [shard, a.commandNumber, a.command], answerOf(commandAnswer), {
+  command: row(166, both.inside, [shard, a.commandNumber, a.command], answerOf(commandAnswer), {
     ...writes,
     load: 'write',
     binds: 'shard.command',
@@ -392,7 +378,13 @@ export const methods = {
   }),
 
   // Only the previous release sends these, so the next one deletes them. Each has a successor.
-  increment: row(55, owner, [a.keyView, expiry, a.operations, amount], sum, isWrite),
+  earlierCommand: row(
+    165,
+    both.inside,
+    [shard, a.commandNumber, a.earlierCommand],
+    answerOf(earlierAnswer),
+    { ...writes, load: 'write' },
+  ),
   promised: row(132, read.open, [shard], answerOf(c.replicaPromise)),
   checkReads: row(72, read.refused, [shard, a.untrackedReads], done, {
     binds: 'earlierCommits.checkReads',

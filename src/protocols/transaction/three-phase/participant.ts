@@ -7,7 +7,7 @@ import {
   type VotingState,
 } from '../common/voting-messages.js';
 
-export interface Step {
+export interface VoterStep {
   readonly state: VotingState;
   readonly answer: VotingAnswer;
 }
@@ -15,7 +15,7 @@ export interface Step {
 export const absent: VotingState = { kind: 'absent' };
 const done: VotingAnswer = { kind: 'done' };
 
-export function step(state: VotingState, message: VotingMessage): Step {
+export function step(state: VotingState, message: VotingMessage): VoterStep {
   switch (message.kind) {
     case 'prepare': {
       if (state.kind === 'prepared' && state.vote.elected === coordinatorNumber) {
@@ -53,7 +53,7 @@ export function step(state: VotingState, message: VotingMessage): Step {
 }
 
 /** Leaves the state unchanged and reports it instead of applying the message. */
-function keep(state: VotingState): Step {
+function keep(state: VotingState): VoterStep {
   if (state.kind === 'prepared') {
     return { state, answer: { kind: 'refused', elected: state.vote.elected } };
   }

@@ -1,0 +1,112 @@
+/**
+ * Runs the commands that no single leader decides. A commit over shards locks its keys for two
+ * rounds of the logs, so transactions on a busy counter would commit one at a time. The commands
+ * with additions therefore share transactions: those that arrive during one form the next.
+ *
+ * Invariant: a command gets no error that another command has caused.
+ */
+import type { Transactions } from '../../protocols/transaction/index.js';
+import { codeOf, Deferred, must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type Clock, type Timers, within } from '../../runtime/io/index.js';
+import {
+  type CommandOutcome,
+  isAddition,
+  type Step,
+  type StoreCommand,
+  stepBytes,
+  transactCommand,
+  transactCommands,
+} from '../../store/writes/index.js';
+
+interface WaitingCommand {
+  readonly command: StoreCommand;
+  readonly steps: number;
+  readonly bytes: number;
+  readonly result: Deferred<CommandOutcome>;
+}
+
+export interface MergedCommandsDeps {
+  readonly transactions: Transactions;
+  readonly timers: Timers;
+  /** The clock by which values expire. */
+  readonly clock: Pick<Clock, 'wallMs'>;
+}
+
+/** Refusals of a commit that one of its commands may cause. */
+const ownRefusals = /_TOO_LARGE$|^THEMIS_(ABORTED|PERMISSION_DENIED)$/;
+
+export class MergedCommands {
+  readonly #deps: MergedCommandsDeps;
+  readonly #waiting: WaitingCommand[] = [];
+  #isDraining = false;
+
+  constructor(deps: MergedCommandsDeps) {
+    this.#deps = deps;
+  }
+
+  /** `steps` are those of one plan of the command. Throws THEMIS_OVERLOADED. */
+  run(command: StoreCommand, steps: readonly Step[]): Promise<CommandOutcome> {
+    if (command.wantsVersion || !steps.some(isAddition)) {
+      return transactCommand(this.#deps.transactions, command);
+    }
+    if (this.#waiting.length >= limits.transactionsWaitingMax) {
+      const message = `${this.#waiting.length} commits are unfinished; await some of them first.`;
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    const result = new Deferred<CommandOutcome>();
+    this.#waiting.push({ command, steps: steps.length, bytes: stepBytes(steps), result });
+    if (!this.#isDraining) void this.#drain();
+    return result.promise;
+  }
+
+  async #drain(): Promise<void> {
+    this.#isDraining = true;
+    while (this.#waiting.length > 0) {
+      // A group that waits for a shard without a leader must not hold up the next for long.
+      await within(this.#deps.timers, limits.transactionTurnMs, this.#commit(this.#nextGroup()));
+    }
+    this.#isDraining = false;
+  }
+
+  #nextGroup(): WaitingCommand[] {
+    let [steps, bytes] = [0, 0];
+    const end = this.#waiting.findIndex((one, at) => {
+      steps += one.steps;
+      bytes += one.bytes;
+      return at > 0 && (steps > limits.mergedStepsMax || bytes > limits.messagePartBytes);
+    });
+    return this.#waiting.splice(0, end < 0 ? this.#waiting.length : end);
+  }
+
+  async #commit(group: readonly WaitingCommand[]): Promise<void> {
+    const { transactions, clock } = this.#deps;
+    let isSent = false;
+    const watched: Transactions = {
+      close: () => transactions.close(),
+      run: (work, budget) => {
+        const commit: typeof work.commit = (attempt) => {
+          isSent = true;
+          return work.commit(attempt);
+        };
+        return transactions.run({ ...work, commit }, budget);
+      },
+    };
+    const commands = group.map(({ command }) => command);
+    try {
+      const outcomes = await transactCommands(watched, commands, () => clock.wallMs());
+      for (const [at, { result }] of group.entries()) {
+        result.resolve(must(outcomes[at], 'each command has an outcome'));
+      }
+    } catch (error) {
+      const isUnwritten = !isSent || ownRefusals.test(codeOf(error) ?? '');
+      for (const { command, result } of group) {
+        if (!isUnwritten || group.length === 1) result.reject(error);
+        else {
+          command.sending?.refused?.();
+          transactCommand(transactions, command).then(result.resolve, result.reject);
+        }
+      }
+    }
+  }
+}
