@@ -14,6 +14,7 @@ import {
   nodeFileSystem,
   wholePath,
 } from '../../runtime/io/index.js';
+import { unlessDamaged } from '../../storage/state/index.js';
 import {
   asBackupIfOne,
   type BackupOptions,
@@ -28,7 +29,6 @@ import {
   reportRange,
   restoreToFolder,
   sourceOfStore,
-  unlessDamaged,
   withoutLost,
   withoutLostRanges,
   withTotals,

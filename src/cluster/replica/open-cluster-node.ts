@@ -55,6 +55,7 @@ import {
 import { shardFolder } from './node-folder.js';
 import { portsOf } from './sealed-file.js';
 import type { LogOnDisk } from './shards/lagging-members.js';
+import { LeaderRuns } from './shards/leader-runs.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
 import {
@@ -390,6 +391,7 @@ function createHost(
   const { groups } = node.membership;
   const { segmentBytes } = report;
   const isProcess = node.timedAt === 'replicas';
+  const mayRaiseVersions = clusterLevel(node.membership) >= featureLevel;
   const journal = async () => {
     const { position: limit } = await log.status();
     return { ...setting, stream: group, log: { directory: node.directory, segmentBytes, limit } };
@@ -435,6 +437,7 @@ function createHost(
       peerOf,
       slots,
       isReadOnly: options.readOnly,
+      runs: node.topology && new LeaderRuns({ ...backend, mayRaiseVersions }),
       commandBytesMax: commandBytesMaxOf(report),
       blockBytesMax: blockBytesMaxOf(report),
       ringBytes: options.ringBytes,

@@ -17,7 +17,7 @@ import {
   retrying,
   systemFailure,
 } from '../../runtime/io/index.js';
-import { filtered } from '../../storage/state/index.js';
+import { filtered, unlessDamaged } from '../../storage/state/index.js';
 import { isShortOfSpace, releaseReserve } from '../../storage/wal/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../contract/index.js';
 import { givingUp, takeOverFolder } from '../core/index.js';
@@ -44,7 +44,6 @@ import {
   type RestoreProgress,
   type RestoreSource,
   sourceOfStore,
-  unlessDamaged,
 } from './restore-source.js';
 
 /** Result of a backup. `written` and `deleted` count the differences to the earlier one. */

@@ -50,7 +50,6 @@ export {
   type RestoreSource,
   reportRange,
   sourceOfStore,
-  unlessDamaged,
   withoutLost,
   withoutLostRanges,
 } from './restore-source.js';

@@ -22,6 +22,7 @@ import {
   type StoreCursor,
   type StoreEntry,
   transactionKeysStart,
+  unlessDamaged,
   userRange,
   versionFloorKey,
 } from '../../storage/state/index.js';
@@ -177,14 +178,6 @@ async function readDiscards(store: LineageStore, snapshot?: number): Promise<Uin
     for (const [key] of entries) keys.push(Buffer.from(key));
   }).readAll();
   return keys;
-}
-
-/** Null for a read in a lost range. */
-export function unlessDamaged<T>(read: Promise<T>): Promise<T | null> {
-  return read.catch((error: unknown) => {
-    if (isThemisError(error, 'THEMIS_RANGE_DAMAGED')) return null;
-    throw error;
-  });
 }
 
 /**

@@ -499,10 +499,10 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
 /** Any open may be that of a copy, so its writes form a new run: see docs/internals/RUNS.md. */
 async function beginRun({ clock, random }: Backend, store: PlainStore): Promise<void> {
   const read = Runs.read((key) => store.getRecord(key));
-  const runs = await read.catch(harmless('a store whose keys are lost refuses writes'));
-  if (runs === undefined) return;
-  const id = Runs.nextId([runs], random.stream('run'));
-  store.committer.beginRun(runs.withRun(id, store.committedIndex + 1, clock.wallMs()).record);
+  const runs = await read.catch(harmless('a new run replaces all that were lost'));
+  const start = runs === undefined ? 1 : store.committedIndex + 1;
+  const next = (runs ?? new Runs()).withRun(start, random.stream('run'), clock.wallMs());
+  store.committer.beginRun(next.record);
 }
 
 async function settleDamage(

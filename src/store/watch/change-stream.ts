@@ -18,9 +18,9 @@
 
 import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/index.js';
 import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, type KeyRange, must, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
-import { Runs } from '../../storage/state/index.js';
+import type { Runs } from '../../storage/state/index.js';
 import type { SharedReader } from './shared-reader.js';
 import { type RawChange, type ShardCommit, Subscription } from './subscription.js';
 import {
@@ -30,6 +30,7 @@ import {
   keyHashOf,
   positionInvalid,
   positionOf,
+  runsText,
   soleShard,
   type Versions,
   versionAmbiguous,
@@ -103,8 +104,8 @@ export class ChangeStream {
   readonly #skipped = new SkippedChanges();
   /** Read before the first commit, because a restore may set it after the watch began. */
   #versionFloor: number | null = null;
-  /** Those of the first shard, for shards without fixed runs. Read before a source is added. */
-  #runs = new Runs();
+  /** By group. Read before its source is added. */
+  readonly #runs = new Map<number, Runs>();
   #isClosed = false;
   /** Ends the wait of `next`. */
   #resume: (() => void) | null = null;
@@ -165,12 +166,12 @@ export class ChangeStream {
   #position(): string {
     if (this.#givenPosition !== null) return this.#givenPosition;
     const versions = new Map<number, number>();
-    let run = 0;
-    for (const { shard, subscription } of this.#sources) {
-      versions.set(shard, subscription.takenUpTo);
-      run = Math.max(run, subscription.runs.idAt(subscription.takenUpTo));
-    }
-    return positionOf(versions, this.#options.logs.storeId, run) + this.#skipped.text;
+    const ids = this.#sources.map(({ shard, subscription: { takenUpTo, runs } }) => {
+      versions.set(shard, takenUpTo);
+      return runs.idAt(takenUpTo);
+    });
+    const runs = runsText(ids, this.#sources[0]?.subscription.runs.era ?? 0);
+    return positionOf(versions, this.#options.logs.storeId) + runs + this.#skipped.text;
   }
 
   /** Makes the transition that is due, if any. */
@@ -223,7 +224,7 @@ export class ChangeStream {
     if (!logs.shardsOf(range).every((shard) => fixedRuns.has(shard))) {
       // Runs that are read later cover the versions.
       const started = Promise.resolve(versions).then(async (known) => {
-        await this.#readRuns();
+        await this.#readFirstRuns(known);
         return startAt(known);
       });
       this.#ask(started);
@@ -234,17 +235,16 @@ export class ChangeStream {
   /** Asking the leaders also updates the slot map, which may be older than the position. */
   async #startAtPosition(given: GivenPosition): Promise<StreamState> {
     const { logs, range } = this.#options;
-    await this.#readRuns();
-    const [first] = logs.shardsOf(range);
-    const versions = indexesOf(given, (shard) =>
-      shard === first ? this.#runs : this.#runsOf(shard),
-    );
     const newest = await this.#retried(() => {
       const asked = logs.shardsOf(range).map(async (shard) => {
         return [shard, await logs.newestOf(shard)] as const;
       });
       return Promise.all(asked);
     });
+    const [first = soleShard] = logs.shardsOf(range);
+    await this.#readFirstRuns(given.versions);
+    const isOwn = (shard: number) => given.kind !== 'foreign' && shard !== soleShard;
+    const versions = indexesOf(given, (shard) => this.#runsOf(isOwn(shard) ? shard : first));
     const namesNoShard = given.kind === 'version' || versions.has(soleShard);
     if (namesNoShard && logs.shardsOf(range).some((shard) => generationOf(shard) > 0)) {
       throw versionAmbiguous(given);
@@ -302,7 +302,8 @@ export class ChangeStream {
   #addSource(shard: number, after: number): void {
     assert(this.#sourceOf(shard) === undefined, 'a group has one source');
     const { range } = this.#options;
-    const subscription = new Subscription(range, { after, runs: this.#runsOf(shard) }, this.#wake);
+    const runs = must(this.#runsOf(shard), 'the runs of a source were read');
+    const subscription = new Subscription(range, { after, runs }, this.#wake);
     this.#sources.push({ shard, subscription, reader: null });
   }
 
@@ -370,6 +371,7 @@ export class ChangeStream {
       return Promise.all([logs.originOf(shard), logs.newestOf(parent)]);
     });
     if (origin === null) throw positionInvalid(this.#position());
+    await this.#readRuns(shard);
     return { kind: 'draining', split: { shard, origin, parent: source.subscription, parentEnd } };
   }
 
@@ -379,13 +381,21 @@ export class ChangeStream {
     this.#versionFloor = (await this.#retried(() => this.#options.readRuns(shard))).floorAt(0);
   }
 
-  async #readRuns(): Promise<void> {
-    const { logs, range, readRuns } = this.#options;
-    this.#runs = await this.#retried(() => readRuns(logs.shardsOf(range)[0] ?? 0));
+  /** Reads the runs of the range's shards, and of the ancestors at whose versions they begin. */
+  async #readFirstRuns(versions: Versions): Promise<void> {
+    const { logs, range } = this.#options;
+    const named = new Set(Array.from(versions.keys(), groupOf));
+    const shards = new Set(logs.shardsOf(range));
+    for (const one of shards) if (!named.has(groupOf(one))) shards.add(logs.parentOf(one) ?? one);
+    await Promise.all(Array.from(shards, (shard) => this.#readRuns(shard)));
   }
 
-  #runsOf(shard: number): Runs {
-    return this.#options.fixedRuns.get(shard) ?? this.#runs;
+  async #readRuns(shard: number): Promise<void> {
+    this.#runs.set(groupOf(shard), await this.#retried(() => this.#options.readRuns(shard)));
+  }
+
+  #runsOf(shard: number): Runs | undefined {
+    return this.#runs.get(groupOf(shard)) ?? this.#options.fixedRuns.get(shard);
   }
 
   #retried<T>(work: () => Promise<T>): Promise<T> {

@@ -6,9 +6,11 @@
  *   "1:52,2:17"                  the same without a tag
  *   "52"                         the only shard of the range, without a tag
  *
- * The part 999999998 has the id of the newest run that the versions reach (runs.ts), unless that is
- * 0. Parts from 900000000 on have the hashes of keys whose next change is skipped, because the
- * starting snapshot had it. Tag, run and hashes have the form of a shard.
+ * Further parts have the form of a shard, so that the previous release reads them:
+ *
+ *   999999998      the era (runs.ts), unless it is 0
+ *   990000000 + n  the id of the run of the n-th version, unless it equals the era
+ *   900000000 + n  the hash of a key whose next change is skipped: the starting snapshot had it
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../runtime/base/index.js';
@@ -21,18 +23,24 @@ export type Versions = ReadonlyMap<number, number>;
 export const soleShard = 0;
 
 const tagShard = 999_999_999;
-const runShard = 999_999_998;
+const eraShard = 999_999_998;
+const firstRunShard = 990_000_000;
 const firstHashShard = 900_000_000;
 const advice = 'Read the entries at a snapshot, and watch since that snapshot.';
 const versionPattern = /^[0-9]{1,16}$/;
 const partPattern = /^([0-9]{1,9}):([0-9]{1,16})$/;
 
 /** `storeId` is hexadecimal, or null where it is unknown. */
-export function positionOf(versions: Versions, storeId: string | null, run = 0): string {
+export function positionOf(versions: Versions, storeId: string | null): string {
   const parts = Array.from(versions, ([shard, version]) => `${shard}:${version}`);
   if (storeId !== null) parts.push(`${tagShard}:${tagOf(storeId)}`);
-  if (run !== 0) parts.push(`${runShard}:${run}`);
   return parts.join(',');
+}
+
+/** Formats the runs of a position's versions as its suffix. */
+export function runsText(ids: readonly number[], era: number): string {
+  const parts = ids.map((id, at) => (id === era ? '' : `,${firstRunShard + at}:${id}`));
+  return (era === 0 ? '' : `,${eraShard}:${era}`) + parts.join('');
 }
 
 /** A 48-bit hash of a key. */
@@ -51,7 +59,8 @@ export interface GivenPosition {
   readonly versions: Versions;
   /** The hashes of the keys whose next change is skipped. */
   readonly skippedKeys: readonly number[];
-  readonly run: number;
+  /** The id of each version's run, in the order of `versions`. */
+  readonly runs: readonly number[];
   /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: it names no store. */
   readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
 }
@@ -59,32 +68,35 @@ export interface GivenPosition {
 /** Null for text that is no position. */
 export function readPosition(position: string, storeId: string | null): GivenPosition | null {
   const whole = versionPattern.test(position) ? `${soleShard}:${position}` : position;
-  const versions = new Map<number, number>();
+  const parts = new Map<number, number>();
   for (const part of whole.split(',')) {
     const [, shard, version] = partPattern.exec(part) ?? [];
     if (!Number.isSafeInteger(Number(version))) return null;
-    versions.set(Number(shard), Number(version));
+    parts.set(Number(shard), Number(version));
   }
-  const tag = versions.get(tagShard);
-  const run = versions.get(runShard) ?? 0;
-  versions.delete(tagShard);
-  versions.delete(runShard);
-  const hashed = [...versions].filter(([shard]) => shard >= firstHashShard);
-  for (const [shard] of hashed) versions.delete(shard);
+  const tag = parts.get(tagShard);
+  const versions = new Map([...parts].filter(([shard]) => shard < firstHashShard));
   if (versions.size === 0) return null;
-  const given = { text: position, versions, run, skippedKeys: hashed.map(([, hash]) => hash) };
+  const era = parts.get(eraShard) ?? 0;
+  const runs = [...versions].map((_, at) => parts.get(firstRunShard + at) ?? era);
+  const hashed = [...parts].filter(([shard]) => shard >= firstHashShard && shard < firstRunShard);
+  const given = { text: position, versions, runs, skippedKeys: hashed.map(([, hash]) => hash) };
   if (tag === undefined) return { ...given, kind: whole === position ? 'untagged' : 'version' };
   return { ...given, kind: storeId === null || tag === tagOf(storeId) ? 'own' : 'foreign' };
 }
 
 /**
  * The log indexes of a position. Throws THEMIS_POSITION_FOREIGN, and THEMIS_REVISION_COMPACTED for
- * a position that may not be in the store's past.
+ * a position that may not be in the store's past. Shards that the watch does not read have no runs.
  */
-export function indexesOf(given: GivenPosition, runsOf: (shard: number) => Runs): Versions {
-  const { text, versions, run, kind } = given;
-  const indexOf = (shard: number, version: number): number | null => {
+export function indexesOf(
+  given: GivenPosition,
+  runsOf: (shard: number) => Runs | undefined,
+): Versions {
+  const { text, versions, kind } = given;
+  const indexOf = (shard: number, version: number, run: number): number | null => {
     const runs = runsOf(shard);
+    if (runs === undefined) return version;
     if (kind === 'version') return runs.indexOf(version);
     const isRestored = runs.floorAt(0) > 0;
     if (kind === 'foreign' && !isRestored) {
@@ -94,8 +106,8 @@ export function indexesOf(given: GivenPosition, runsOf: (shard: number) => Runs)
     return (kind === 'own' || !isRestored) && runs.has(run, version) ? version : null;
   };
   const indexes = new Map<number, number>();
-  for (const [shard, version] of versions) {
-    const index = indexOf(shard, version);
+  for (const [at, [shard, version]] of [...versions].entries()) {
+    const index = indexOf(shard, version, given.runs[at] ?? 0);
     if (index === null) throw notInPast(`The position ${text}`);
     indexes.set(shard, index);
   }

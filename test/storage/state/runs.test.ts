@@ -21,7 +21,7 @@ test('a log has exactly the states of its past, and no version names two entries
       const earlier = from.entries.filter((_, at) => from.runs.idAt(at + 1) !== last).length;
       const kept = earlier + 1 + random.below(from.entries.length - earlier);
       const entries = from.entries.slice(0, kept);
-      const runs = from.runs.withRun(Runs.nextId([from.runs], random), kept + 1, startMs + step);
+      const runs = from.runs.withRun(kept + 1, random, startMs + step);
       for (let left = 1 + random.below(3); left > 0; left--) {
         const version = runs.floorAt(entries.length + 1) + entries.length + 1;
         assert.ok(version > Math.max(...given));
@@ -45,7 +45,7 @@ test('the record is bounded, and a dropped run changes its versions once', () =>
   let runs = new Runs();
   const [ids, floors] = [new Set<number>(), new Set<number>()];
   for (let start = 10; start < 10 + 2 * limits.runsMax; start++) {
-    runs = runs.withRun(Runs.nextId([runs], random), start, startMs + start);
+    runs = runs.withRun(start, random, startMs + start);
     ids.add(runs.idAt(start));
     floors.add(runs.floorAt(11));
   }
@@ -57,8 +57,17 @@ test('the record is bounded, and a dropped run changes its versions once', () =>
 });
 
 test('versions do not fall with the clock', () => {
-  const runs = new Runs().withRun(1, 5, startMs).withRun(2, 9, 0);
+  const random = seededRandom(1).stream('runs');
+  const runs = new Runs().withRun(5, random, startMs).withRun(9, random, 0);
   assert.is(runs.floorAt(9), runs.floorAt(8));
+});
+
+test('a log of nodes accepts the states of clients that name no run', () => {
+  const random = seededRandom(1).stream('runs');
+  const runs = new Runs().withRun(0, random, null).withRun(9, random, startMs);
+  assert.equal([runs.has(0, 20), runs.has(runs.idAt(8), 20)], [true, false]);
+  assert.is(runs.floorAt(8), 0);
+  assert.is(new Runs(runs.recordOfSplit).floorAt(1), runs.floorAt(9));
 });
 
 test.run();

@@ -133,7 +133,8 @@ test('the most runs fit the smallest segment, and an open without writes logs no
   const folder = temporaryFolder();
   const options = { segmentBytes: 64 * KiB };
   let runs = new Runs();
-  for (let id = 1; id <= limits.runsMax; id++) runs = runs.withRun(id, 1, 0);
+  const random = seededRandom(1).stream('runs');
+  for (let count = 0; count < limits.runsMax; count++) runs = runs.withRun(1, random, 0);
   const use = async (work: (db: Themis) => Promise<unknown>) => {
     const db = await open(folder, options);
     await work(db);

@@ -44,6 +44,8 @@ import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   BlobReference,
   lapsedCount,
+  Runs,
+  runsKey,
   type StoreEntry,
   staysWithShard,
   versionFloorKey,
@@ -202,10 +204,12 @@ export class SlotMover {
     return this.#pass.step(work);
   }
 
-  /** Copies the version floor (the minimum for new versions), which every shard stores. */
+  /** Copies the floors of versions, so that the versions of the moved keys keep rising. */
   async #copyFloor(from: number, to: Target): Promise<void> {
-    const value = await this.#deps.leaderOf(from).get(versionFloorKey);
-    if (value !== undefined) await this.#write(to, [{ type: 'put', key: versionFloorKey, value }]);
+    const leader = this.#deps.leaderOf(from);
+    const [floor, runs] = await Promise.all([leader.get(versionFloorKey), leader.get(runsKey)]);
+    if (floor) await this.#write(to, [putOf([versionFloorKey, floor])]);
+    if (runs) await this.#write(to, [putOf([runsKey, new Runs(runs).recordOfSplit])]);
   }
 
   /** Copies the log up to `last`; the former owner accepts no more writes. */

@@ -2,7 +2,7 @@
 import { groupOf } from '../../../protocols/metadata/index.js';
 import { harmless } from '../../../runtime/base/index.js';
 import type { Runtime } from '../../../runtime/io/index.js';
-import { Runs, runsKey } from '../../../storage/state/index.js';
+import { Runs, runsKey, unlessDamaged } from '../../../storage/state/index.js';
 import type { Watches } from '../../../store/watch/index.js';
 
 /**
@@ -17,14 +17,16 @@ export async function beginRuns(
 ): Promise<void> {
   const { logs, fixedRuns } = watches;
   if (readOnly) watches.originalEnds = ends;
-  const id = Runs.nextId([...fixedRuns.values()], random.stream('run'));
-  const begin = async ([shard, runs]: [number, Runs]): Promise<void> => {
+  const ids = random.stream('run');
+  const begin = async (shard: number): Promise<void> => {
     // An election may have cut entries that were not committed.
     const end = Math.min(ends[groupOf(shard)] ?? 0, await logs.newestOf(shard));
-    const next = runs.withRun(id, end + 1, clock.wallMs());
+    const runs = await unlessDamaged(Runs.read((key) => logs.record(shard, key)));
+    // A new run replaces all that were lost.
+    const next = (runs ?? new Runs()).withRun(runs ? end + 1 : 1, ids, clock.wallMs());
     if (!readOnly) await logs.writeRecord(shard, runsKey, next.record);
     fixedRuns.set(shard, next);
   };
   const onFailure = harmless('a full disk must not stop the open; the earlier run continues');
-  await Promise.all(Array.from(fixedRuns, (shard) => begin(shard).catch(onFailure)));
+  await Promise.all(logs.shardsOf({}).map((shard) => begin(shard).catch(onFailure)));
 }

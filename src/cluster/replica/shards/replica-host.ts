@@ -334,6 +334,8 @@ export class ReplicaHost implements GroupListener {
   }
 
   role(role: GroupRole): void {
+    const paxos = this.#paxos;
+    if (paxos !== undefined && paxos.leader !== null) this.#options.runs?.metLeader(paxos.promised);
     this.#replica?.roleChanged(role);
     this.#options.changed(this.group);
   }

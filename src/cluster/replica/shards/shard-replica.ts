@@ -62,6 +62,7 @@ import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
 import { GroupChanges, type ReadJournalChanges } from './group-changes.js';
 import { LeaderCommands } from './leader-commands.js';
+import type { LeaderRuns } from './leader-runs.js';
 import { type GroupMemory, groupBuffers, type NodeMemory, usingMemory } from './node-memory.js';
 import { PreparedWrites, type ShorteningRules } from './prepared-writes.js';
 import { RangeDigests } from './range-digests.js';
@@ -91,6 +92,8 @@ export interface HostedDeps
   readonly slots: () => SlotMap | null;
   /** Set for a read-only copy: expired values are hidden, but not deleted. */
   readonly isReadOnly?: boolean;
+  /** Absent where the open of the whole store begins the runs. */
+  readonly runs?: LeaderRuns | undefined;
 }
 
 export interface ShardReplicaDeps
@@ -138,6 +141,8 @@ export class ShardReplica implements StoreReplica {
   #wholeFrom: number;
   #isClosed = false;
   #wasInSlotMap = false;
+  /** The last ballot under which it has begun to serve. */
+  #servedBallot = 0;
 
   constructor(deps: ShardReplicaDeps) {
     const { backend, node, group, metrics, state, opened, blockBytesMax } = deps;
@@ -290,7 +295,8 @@ export class ShardReplica implements StoreReplica {
 
   /** Whether it leads, and has applied the entries of earlier leaders. */
   get isServing(): boolean {
-    return this.log.ballot !== 0 && this.#deps.node.isRunning;
+    const { ballot } = this.log;
+    return ballot !== 0 && ballot === this.#servedBallot && this.#deps.node.isRunning;
   }
 
   /** Whether the state can be read, also at a follower. */
@@ -511,7 +517,7 @@ export class ShardReplica implements StoreReplica {
   }
 
   async #serveApplied(ballot: number): Promise<void> {
-    const { state, serves, peerOf } = this.#deps;
+    const { state, serves, peerOf, runs } = this.#deps;
     while (this.#prepared.reading !== null) await this.#prepared.reading;
     const { committedIndex } = this.log;
     const isApplied = await state.client.tryToApply(committedIndex);
@@ -526,6 +532,7 @@ export class ShardReplica implements StoreReplica {
       this.territory.load(gates),
     ]);
     await this.#prepareValues();
+    const runsRecord = (await runs?.nextRecord(this.store, state.openedIndex === 0)) ?? null;
     if (!this.#leadsUnder(ballot)) return;
     if (this.log.isBusy || this.log.committedIndex !== committedIndex) {
       this.#serveWhenApplied(ballot);
@@ -533,6 +540,10 @@ export class ShardReplica implements StoreReplica {
     }
     this.log.serve(ballot);
     this.store.transactionShard.beginTerm();
+    const logged = runs?.begin(this.store, ballot, runsRecord);
+    if (runsRecord !== null) await logged;
+    if (!this.#leadsUnder(ballot)) return;
+    this.#servedBallot = ballot;
     this.#cache.resume();
     if (this.#deps.isReadOnly !== true) this.store.expiries.start();
     this.#values.upkeep.start();

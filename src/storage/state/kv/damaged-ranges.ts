@@ -140,6 +140,14 @@ export function lostRangesOf(error: unknown): KeyInterval[] {
   return (error.hints.ranges ?? []).map(intervalOfHex);
 }
 
+/** Null for a read in a lost range. */
+export function unlessDamaged<T>(read: Promise<T>): Promise<T | null> {
+  return read.catch((error: unknown) => {
+    if (isThemisError(error, 'THEMIS_RANGE_DAMAGED')) return null;
+    throw error;
+  });
+}
+
 export function rangeDamaged(ranges: readonly DamagedKeyRange[]): ThemisError {
   return new ThemisError(
     'THEMIS_RANGE_DAMAGED',

@@ -45,6 +45,9 @@ export const versionFloorKey = reservedKey('version-floor');
 /** The key under which every shard has the runs of its log: see runs.ts. */
 export const runsKey = reservedKey('version-runs');
 
+/** The key under which a shard of nodes has the ballot of its last leader: see leader-runs.ts. */
+export const leaderKey = reservedKey('writer-ballot');
+
 /** Prefix of the records in which each shard keeps its history for an archive. */
 export const historyKeysStart = reservedKey('write-history/');
 

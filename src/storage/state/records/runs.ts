@@ -8,7 +8,8 @@
  *        8     8  start: its first log index
  *       16     8  floor: the least version floor of its entries
  *
- * Ids, starts and floors never fall from one run to the next.
+ * Ids, starts and floors never fall from one run to the next. On nodes, the first record starts at
+ * 0. The id 0 then stands for any run, since clients of the previous release name none.
  */
 import { viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -23,14 +24,14 @@ const idStepMax = 2 ** 24;
 
 export class Runs {
   readonly record: Uint8Array;
+  /** Is added to every id, so that an accepted loss ends all earlier names. */
+  readonly era: number;
   /** The record under `versionFloorKey`. */
   readonly #floorRecord: Uint8Array | undefined;
   readonly #view: DataView;
   /** The number of the newest run; the first one has 0. */
   readonly #last: number;
   readonly #floor: number;
-  /** Is added to every id, so that an accepted loss ends all earlier names. */
-  readonly #era: number;
 
   constructor(record: Uint8Array = new Uint8Array(0), floorRecord?: Uint8Array) {
     this.record = record;
@@ -38,7 +39,7 @@ export class Runs {
     this.#view = viewOf(record);
     this.#last = Math.floor(record.length / runBytes);
     this.#floor = floorOf(floorRecord);
-    this.#era = eraOf(floorRecord);
+    this.era = eraOf(floorRecord);
   }
 
   /** `get` reads a record of one shard. */
@@ -46,23 +47,15 @@ export class Runs {
     return new Runs(...(await Promise.all([get(runsKey), get(versionFloorKey)])));
   }
 
-  /** An id for the next run of all these logs. */
-  static nextId(logs: readonly Runs[], random: RandomStream): number {
-    const ids = logs.map((runs) => runs.#field(runs.#last, 'id'));
-    return Math.max(0, ...ids) + 1 + random.below(idStepMax);
-  }
-
   /** Together with `index`, it names the state after that entry. */
   idAt(index: number): number {
-    return this.#era + this.#field(this.#runAt(index), 'id');
+    return this.era + this.#field(this.#runAt(index), 'id');
   }
 
   /** Whether that state is in the past of this log, provided that the log has reached `index`. */
   has(id: number, index: number): boolean {
-    for (let run = this.#last; run >= 0; run--) {
-      if (this.#era + this.#field(run, 'id') === id) return index < this.#endOf(run);
-    }
-    return false;
+    if (id === this.era && this.#endOf(0) === 0) return true;
+    return this.idAt(index) === id;
   }
 
   /** The version of an entry is its index plus this floor. */
@@ -79,16 +72,22 @@ export class Runs {
     return null;
   }
 
-  /** Adds a run whose versions begin at the clock, and so above those of earlier copies. */
-  withRun(id: number, start: number, wallMs: number): Runs {
-    const before = this.#field(this.#last, 'floor');
-    const floor = Math.max(before, clockVersion(this.#floorRecord, wallMs) - start);
+  /** Adds a run. With `wallMs` its versions begin at the clock, and so above those of any copy. */
+  withRun(start: number, random: RandomStream, wallMs: number | null): Runs {
+    const id = this.#field(this.#last, 'id') + 1 + random.below(idStepMax);
+    const first = wallMs === null ? 0 : clockVersion(this.#floorRecord, wallMs);
+    const floor = Math.max(this.#field(this.#last, 'floor'), first - start);
     const kept = this.newest(limits.runsMax - 1);
     const record = Buffer.concat([kept], kept.length + runBytes);
     for (const [at, value] of [id, start, floor].entries()) {
       record.writeDoubleLE(value, kept.length + 8 * at);
     }
     return new Runs(record, this.#floorRecord);
+  }
+
+  /** The record for a shard that is split off. Its whole log has the newest run and its floor. */
+  get recordOfSplit(): Buffer {
+    return Buffer.from(this.record.subarray(-runBytes)).fill(0, fields.start, fields.floor);
   }
 
   /**

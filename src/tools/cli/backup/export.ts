@@ -4,7 +4,7 @@ import { readStoppedNode, storeOf } from '../../../api/database/index.js';
 import { type KeyRange, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { isOutage } from '../../../runtime/io/index.js';
 import { chunksOfKey } from '../../../storage/blob/index.js';
-import { BlobReference, readBy, userRange } from '../../../storage/state/index.js';
+import { BlobReference, readBy, unlessDamaged, userRange } from '../../../storage/state/index.js';
 import {
   type CopiedStore,
   EntryReader,
@@ -13,7 +13,6 @@ import {
   repeated,
   reportRange,
   sourceOfStore,
-  unlessDamaged,
   withoutLost,
   withoutLostRanges,
 } from '../../../store/backup/index.js';

@@ -1,0 +1,64 @@
+/**
+ * Begins a run in a shard of nodes, unless the new leader can prove that it is no copy
+ * (docs/internals/RUNS.md). Each leader that serves logs its ballot under `leaderKey`. A replica
+ * that has been in contact with that leader, or an earlier one, has seen the log continue.
+ */
+import type { Ballot } from '../../../protocols/consensus/index.js';
+import { harmless } from '../../../runtime/base/index.js';
+import type { Runtime } from '../../../runtime/io/index.js';
+import {
+  leaderKey,
+  Runs,
+  runsKey,
+  unlessDamaged,
+  versionFloorKey,
+} from '../../../storage/state/index.js';
+import type { Store } from '../../../store/core/index.js';
+
+export interface LeaderRunsDeps extends Pick<Runtime, 'clock' | 'random'> {
+  /** False if, at this node's start, another could lead that computes versions without runs. */
+  readonly mayRaiseVersions: boolean;
+}
+
+/** Lives as long as the node's process hosts the shard. */
+export class LeaderRuns {
+  readonly #deps: LeaderRunsDeps;
+  #firstBallot = Number.POSITIVE_INFINITY;
+
+  constructor(deps: LeaderRunsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Called with the ballot of each running leader, including this replica's own. */
+  metLeader(ballot: Ballot): void {
+    this.#firstBallot = Math.min(this.#firstBallot, ballot);
+  }
+
+  /**
+   * The record that a new leader must log before it serves; null if the newest run continues.
+   * `isNew`: the replica's state was empty when it opened.
+   */
+  async nextRecord(store: Store, isNew: boolean): Promise<Uint8Array | null> {
+    const { clock, random, mayRaiseVersions } = this.#deps;
+    const [leader, record, floor] = await Promise.all(
+      [leaderKey, runsKey, versionFloorKey].map((key) => unlessDamaged(store.getRecord(key))),
+    );
+    if (record && Number(leader) >= this.#firstBallot) return null;
+    const isFirst = isNew && record === undefined;
+    const wallMs = mayRaiseVersions && !isFirst ? clock.wallMs() : null;
+    // The run includes the entry of the election, where a copy may have a write.
+    const start = record ? store.committedIndex : 0;
+    const runs = new Runs(record ?? undefined, floor ?? undefined);
+    return runs.withRun(start, random.stream('run'), wallMs).record;
+  }
+
+  /** Logs the leader's ballot, and its record. Never rejects. */
+  async begin(store: Store, ballot: Ballot, record: Uint8Array | null): Promise<void> {
+    const operations = [
+      { type: 'put', key: leaderKey, value: Buffer.from(`${ballot}`) } as const,
+      ...(record === null ? [] : [{ type: 'put', key: runsKey, value: record } as const]),
+    ];
+    const write = async () => store.committer.write(operations);
+    await write().catch(harmless('a leader must serve on a full disk; the next one retries'));
+  }
+}
