@@ -31,7 +31,7 @@ import {
 } from '../../runtime/io/index.js';
 import { checkAddon } from '../../runtime/kernel/index.js';
 import { Archiver } from '../../store/backup/index.js';
-import { auditFileName } from '../../store/core/index.js';
+import { auditFileName, requireNotedArchive } from '../../store/core/index.js';
 import { announcedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 import { nodeAdmin } from './node-admin.js';
@@ -51,6 +51,7 @@ export async function startWithSockets(
   const auditPath = join(directory, auditFileName);
   const { callFailed = () => undefined } = options;
   checkAddon(engine?.kernel);
+  requireNotedArchive(directory, engine ?? {});
   const machine = nodeMachine(engine?.kernel);
   const files = readingFrom(folder, machine.files);
   const etcd = etcdAddressOf(options.announce ?? '');

@@ -32,7 +32,7 @@ export { eraseDevices, formerDevices, visitFragments } from './erasure/device-er
 export { eraseExpired } from './erasure/expiry-erasure.js';
 export { eraseLog } from './erasure/log-erasure.js';
 export { eraseState, lostKeys } from './erasure/state-erasure.js';
-export { ArchiveNote, requireNotedArchive } from './folder/archive-note.js';
+export { ArchiveNote, archiveNoteName, requireNotedArchive } from './folder/archive-note.js';
 export {
   identityIn,
   openFolder,

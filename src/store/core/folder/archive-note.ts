@@ -6,7 +6,6 @@
  * `folder` is the path that the note was written under, so the note does not bind a copy.
  */
 import { invalid } from '../../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
 import {
   canonicalPath,
   nodeBackgroundFiles,
@@ -15,13 +14,15 @@ import {
   unlessRefused,
 } from '../../../runtime/io/index.js';
 
+export const archiveNoteName = 'archive.json';
+
 export class ArchiveNote {
   readonly path: string;
   readonly #folder: string;
 
   constructor(folder: string) {
     this.#folder = folder;
-    this.path = `${folder}/archive.json`;
+    this.path = `${folder}/${archiveNoteName}`;
   }
 
   /** The archive's location. Null without a note, in a copy, and if the note is damaged. */
@@ -53,11 +54,11 @@ export class ArchiveNote {
 }
 
 /** Throws THEMIS_CONFIG_INVALID if a store would take writes without the archive that it has had. */
-export function requireNotedArchive({ location, archive, readOnly }: ValidatedOptions): void {
-  if (archive !== undefined || readOnly) return;
+export function requireNotedArchive(location: string, { archive }: { archive?: unknown }): void {
+  if (archive !== undefined) return;
   const note = new ArchiveNote(location);
   const noted = note.read();
   if (noted === null) return;
-  const advice = `Give it, or readOnly. To stop archiving, delete ${note.path}.`;
+  const advice = `Give it. To stop archiving, delete ${note.path}.`;
   throw invalid(`archive is missing: the store ${location} has the archive ${noted}. ${advice}`);
 }

@@ -19,6 +19,7 @@ import {
   type Timers,
   within,
 } from '../../../runtime/io/index.js';
+import { archiveNoteName } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
 import { untilSignal } from '../common/with-store.js';
 import { type Pair, renderPairs } from '../text/table.js';
@@ -57,6 +58,7 @@ export async function run(context: CommandContext): Promise<void> {
       const pages = nodePages(() => node);
       http = await serveHttpPages(address.host, address.port, pages, { awaitsApi: true });
     }
+    endArchiveIfAsked(context, options);
     const started = await environment.startNode(options);
     node = started;
     const access = accessOf(options, started.address);
@@ -86,6 +88,14 @@ export async function run(context: CommandContext): Promise<void> {
     environment.exitWithin(limits.nodeStopMs);
   }
   observers.report({ event: 'stopped' }, 'Stopped.');
+}
+
+/** `startNode` refuses to go on without the archive that the folder remembers. */
+function endArchiveIfAsked({ environment, settings }: CommandContext, options: NodeOptions): void {
+  const isAsked = settings.text('archive') === '' || settings.value('forgetSettings') === true;
+  if (!isAsked || options.engine?.archive !== undefined) return;
+  const path = `${options.directory}/${archiveNoteName}`;
+  if (environment.fileSystem.stat(path) !== null) environment.fileSystem.unlink(path);
 }
 
 /** Saves the settings of a node that has served, so that later starts need only `--dir`. */

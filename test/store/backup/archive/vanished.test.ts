@@ -1,8 +1,10 @@
 /** Objects vanish from an archive: its writer notices, says so, and writes a new base. */
 import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.js';
+import { startNode } from '../../../../src/api/server/index.js';
 import { messageOf } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
@@ -198,5 +200,15 @@ for (const layout of [{}, { replicas: 3, shards: 1 }, { shared: true }]) {
       await write('db', plain);
     }));
 }
+
+test('a node does not start without the archive that it has had', () =>
+  inFolder(async (at) => {
+    const options = { directory: at('node'), listen: '127.0.0.1:0', certificates: null, shards: 1 };
+    const node = await startNode({ ...options, engine: { archive: at('archive') } });
+    await node.whenReady();
+    while (!existsSync(at('node/archive.json'))) await setTimeout(10);
+    await node.stop();
+    assert.match(await startNode(options).then(String, messageOf), /archive is missing.*delete/);
+  }));
 
 test.run();

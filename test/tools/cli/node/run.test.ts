@@ -225,6 +225,19 @@ test('a copy does not start at another address while its original is there', asy
   }
 });
 
+test('only a start that ends the archive deletes the note of it', async () => {
+  for (const [flags, isKept] of [
+    [[], true],
+    [['--archive', ''], false],
+    [['--forget-settings'], false],
+  ] as const) {
+    const machine = machineWithFolder();
+    machine.write('/work/d/archive.json', '{}');
+    await runOnce(machine, [...first, ...flags]);
+    assert.is(machine.files.stat('/work/d/archive.json') !== null, isKept, flags.join());
+  }
+});
+
 test('settings that cannot be read name --forget-settings', async () => {
   const machine = machineWithFolder();
   machine.write('/work/d/settings.json', '');
