@@ -119,17 +119,24 @@ export class NodeFinder {
     const { ask, timers, isEncrypted } = this.#deps;
     const given = this.given.filter((address) => isEncrypted || isLocal(address));
     if (given.length < 2) return first;
-    const ids = new Map<string, string>();
+    const answers = new Map<string, KnownCluster>();
     const stop = new AbortController();
     const asked = Promise.allSettled(
-      given.map(async (one) => ids.set(one, (await ask(one, stop.signal, true)).clusterId)),
+      given.map(async (one) => answers.set(one, await ask(one, stop.signal, true))),
     );
     try {
       const cluster = await first;
       const listed = cluster.nodes.filter(isPresent).map(({ address }) => address);
+      const isListed = ({ address }: Endpoint): boolean => listed.includes(address);
       const areListed = given.every((address) => listed.includes(address));
       await within(timers, areListed ? limits.listedNodeMs : limits.firstHedgeMs, asked);
-      requireOneCluster(ids);
+      // A copy of all folders has the id of its original, and runs at other addresses.
+      const nameOf = ({ clusterId, nodes }: KnownCluster): string => {
+        const isElsewhere = nodes.length > 0 && !nodes.some(isListed);
+        const isCopy = isElsewhere && clusterId === cluster.clusterId;
+        return isCopy ? `another copy of ${clusterId}` : clusterId;
+      };
+      requireOneCluster(new Map(Array.from(answers, ([one, answer]) => [one, nameOf(answer)])));
       return cluster;
     } finally {
       stop.abort();

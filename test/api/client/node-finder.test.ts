@@ -60,6 +60,17 @@ test('one address of another cluster is refused, whichever answers first', async
   assert.is(await find(described, other, places.slice(0, 2)), 'THEMIS_CLUSTER_FOREIGN');
 });
 
+test('a copy of the cluster at other addresses is refused, and a moved node is not', async () => {
+  const at = (...ports: number[]): Answer => {
+    const nodes = ports.map((port, node) => {
+      return { node, incarnation: 1, address: `host:${port}`, zone: '', state: 'ACTIVE' } as const;
+    });
+    return async () => ({ ...(await described()), nodes });
+  };
+  assert.is(await find(at(1, 2), at(3, 4), places.slice(0, 2)), 'THEMIS_CLUSTER_FOREIGN');
+  assert.is(await find(at(1, 2), at(1, 4), places.slice(0, 2)), 'a');
+});
+
 test('the reason of the one node that answers is reported', async () => {
   assert.is(await find(denied, refused), 'THEMIS_UNAUTHENTICATED');
 });
