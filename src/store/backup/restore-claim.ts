@@ -4,7 +4,7 @@
  * has seen no change for `takeOverMs`, by its monotonic clock. RestoreFences then refuses the
  * writes of the former owner.
  *
- * The restore of a whole cluster also stores a gate in each shard, whose leader then refuses the
+ * The restore of a whole cluster also stores gates in each shard, whose leader then refuses the
  * writes of clients. The gates are deleted in one commit with the record.
  */
 
@@ -33,6 +33,8 @@ const pollMs = 200;
  * Attempts to commit a batch whose outcome is unknown. After that the copy compares the keys again.
  */
 const commitsMax = 3;
+/** Gates are spread over the slots like other keys, so both halves of a split get some. */
+const gatesPerShard = 16;
 const noBytes = new Uint8Array(0);
 
 export interface RestoreClaimDeps extends Timing {
@@ -157,17 +159,21 @@ export class RestoreClaim {
     });
   }
 
-  /** A number for each shard without a gate: at first all shards, later one half of a split. */
+  /** The numbers of the gates that shards lack: at first all, later some in each half of a split. */
   #missingGates(fences: readonly number[]): number[] {
     const { store } = this.#deps;
     if (store.shardOf === undefined) return [];
-    const shardOf = (gate: number) => store.shardOf?.(restoreFenceKey(gate));
-    const closed = fences.filter((fence) => fence < 0).map(shardOf);
-    const open = store.watches.logs?.shardsOf({}).filter((shard) => !closed.includes(shard)) ?? [];
-    return open.map((shard) => {
-      let gate = -1;
-      while (shardOf(gate) !== shard) gate--;
-      return gate;
-    });
+    const counts = new Map(store.watches.logs?.shardsOf({}).map((shard) => [shard, 0]));
+    const stored = new Set(fences);
+    const missing: number[] = [];
+    for (let gate = -1; counts.size > 0; gate--) {
+      const shard = store.shardOf(restoreFenceKey(gate));
+      const count = counts.get(shard);
+      if (count === undefined) continue;
+      if (count + 1 < gatesPerShard) counts.set(shard, count + 1);
+      else counts.delete(shard);
+      if (!stored.has(gate)) missing.push(gate);
+    }
+    return missing;
   }
 }

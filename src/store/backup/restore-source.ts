@@ -120,7 +120,7 @@ export async function readLineage(
     unlessDamaged(Promise.resolve(store.watches.runRecords?.({}))),
   ]);
   const id = store.watches.storeId;
-  const own = id === null ? null : { id, position, runs: runs ?? undefined };
+  const own = id === null ? null : { id, position, runs: runs === null ? [] : runs };
   return lineageOf(own, { record, floor, discards });
 }
 

@@ -134,6 +134,10 @@ test('a restore fills a cluster through an interruption and a lost node', async 
     await Promise.any(addresses.map((one) => new MetadataClient(client.shared(one)).change(split)));
     while ((await db.info()).groups?.filter(({ leader }) => leader !== null).length !== 4);
     client.close();
+    // Both halves have gates.
+    for (const key of keys.slice(0, 40)) {
+      assert.is(await outcome(db.put(key, 'paid')), 'THEMIS_RESTORE_UNFINISHED');
+    }
     const before = (await db.keys().all()).length;
     let stopped: Promise<void> | undefined;
     const { entries, written } = await restore(backup, db, {
