@@ -61,6 +61,14 @@ export const copyBugs: readonly PlantedBug[] = [
     expects: 'each copy of a backup names the large values that it lacks',
   },
   {
+    name: 'a cluster that was put back continues its run',
+    file: 'src/cluster/replica/shards/leader-runs.js',
+    find: 'Number(leader) >= this.#firstBallot',
+    replace: 'true',
+    test: 'test/cluster/member/put-back.test.js',
+    expects: 'a cluster that was put back reuses no version',
+  },
+  {
     name: 'a backup of a partial backup drops its omissions',
     file: 'src/store/backup/copy.js',
     find: 'inherited ?? new Omissions()',

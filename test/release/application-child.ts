@@ -103,6 +103,29 @@ const steps = {
     await watch.close();
     await snapshot.close();
   },
+  /** Writes a key in each shard, and returns the position of a watch that has seen all of them. */
+  async mark(since?: string): Promise<string> {
+    const watch = db.watch({ prefix: 'marked/', ...(since === undefined ? {} : { since }) });
+    let position = await watch.started();
+    for (let at = 0; at < 12; at++) {
+      const version = await db.putVersioned(`marked/${at}`, Buffer.from('seen'));
+      const next = await watch.next();
+      assertPut(next, `marked/${at}`);
+      assert.equal(next.value?.version, version);
+      position = next.value.position;
+    }
+    await watch.close();
+    return position;
+  },
+  async backUp(folder: string): Promise<void> {
+    await despiteBusyHost(() => db.backup(folder));
+  },
+  /** Waits until the background work has given the large values of `fill` so many copies. */
+  async awaitCopies(count: number): Promise<void> {
+    for (const key of ['fixed/coded/1500000', 'fixed/streamed']) {
+      while ((await despiteBusyHost(() => db.stat(key)))?.large?.present !== count) await delay(50);
+    }
+  },
   /** Waits until all replicas vote, large values have all fragments and no transaction is open. */
   async settle(shards: number): Promise<void> {
     while (!(await despiteBusyHost(() => isSettled(shards)))) await delay(50);

@@ -109,6 +109,7 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   const old = await cluster.connect(release);
   const clients = [old, await cluster.connect(release)];
   const versions = await old.run('fill');
+  await old.run('awaitCopies', 2);
   await old.run('startSagas');
   await Promise.all(clients.map((client, i) => client.run('takeLease', `job-${i}`, 60_000)));
   await Promise.all(clients.map((client, i) => client.run('startLoad', `client-${i}`)));
@@ -132,6 +133,7 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   await restart(2, current);
   await assert.rejects(command(current, 'get', 'any', ...cluster.flags), newerClient);
   await restart(2, release);
+  let position = await old.run('mark');
   await restart(3, current);
 
   const upgraded = await cluster.connect(current);
@@ -139,6 +141,12 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   const ledgers = await Promise.all(clients.map((client) => client.run('stopLoad')));
   const ledger = Object.assign(await write(upgraded, 'current'), ...ledgers);
   for (const client of [old, upgraded]) await client.run('verify', versions, ledger);
+  await upgraded.run('awaitCopies', 3);
+  // Each build continues the watches and the backup of the other.
+  for (const client of [old, upgraded, old, upgraded]) {
+    position = await client.run('mark', position);
+    await client.run('backUp', join(root, 'backup'));
+  }
   await old.run('settle', shards);
   await upgraded.run('awaitArchive');
   await verifyArchive(current, archive, join(root, 'restored'), ledger);
@@ -149,6 +157,7 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
     await assert.rejects(node.restart(release), /THEMIS_FORMAT_NEWER/);
     await node.restart(current);
   }
+  await old.run('mark', position);
 }
 
 /** The archive has one span, and restores into `copy` with all its contents. */

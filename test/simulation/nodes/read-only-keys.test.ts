@@ -114,9 +114,11 @@ const unpaused = ['get', 'getMany'] as const;
 for (const change of ['overwrite', 'expire', 'release the lease'] as const) {
   test(`no read misses an undecided transaction after the step '${change}'`, async () => {
     const ways = change === 'release the lease' ? unpaused : readWays;
-    const wayOf = (race: number) => ways.slice(race, race + 1);
-    const countOf = await counted(ways.length, () => undecided(change), wayOf);
-    assert.is(countOf('transaction'), ways.length);
+    // A transaction that needs a second attempt has lost its lease, so that case gets more races.
+    const races = ways.length * (change === 'release the lease' ? 5 : 1);
+    const wayOf = (race: number) => ways.filter((_, at) => at === race % ways.length);
+    const countOf = await counted(races, () => undecided(change), wayOf);
+    assert.ok(countOf('transaction') >= ways.length);
     assert.ok(countOf('read-only keys staged') >= unpaused.length);
   });
 }
