@@ -7,6 +7,7 @@ import { test } from 'uvu';
 import { RemoteThemis, storeOf, type Themis } from '../../../src/api/database/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { clientOf } from '../../api/server/client-of.js';
+import { withLostRuns } from '../../fixtures/lost-runs.js';
 import { NodeWorld } from './node-world.js';
 
 const nodes = [1, 2, 3];
@@ -106,6 +107,26 @@ test('a rolling restart begins no run, and a split keeps the floor of one', asyn
       await writeAll(db, 'last');
       assert.equal(await firstValueSince(db, position), 'split');
       assert.equal(await firstValueSince(db, split.position), 'last');
+    });
+  } finally {
+    await world.close();
+  }
+});
+
+test('versions rise after the record of runs was lost', async () => {
+  const world = new NodeWorld(3, 'virtual');
+  try {
+    await world.startAll(nodes);
+    await restartAll(world);
+    const before = await use(world, (db) => writeAll(db, 'before'));
+    await withLostRuns(async () => {
+      await restartAll(world);
+      await use(world, versionsOf);
+    });
+    await use(world, async (db) => {
+      const { versions, token } = await writeAll(db, 'after');
+      assert.ok(Math.min(...versions, token) > Math.max(...before.versions));
+      assert.equal(await firstValueSince(db, before.position), 'THEMIS_REVISION_COMPACTED');
     });
   } finally {
     await world.close();

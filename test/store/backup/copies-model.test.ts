@@ -8,6 +8,7 @@ import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { Runs, runsKey } from '../../../src/storage/state/index.js';
+import { withLostRuns } from '../../fixtures/lost-runs.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 interface Write {
@@ -145,6 +146,19 @@ test('the most runs fit the smallest segment, and an open without writes logs no
   assert.equal(await use((db) => storeOf(db).put(runsKey, runs.record)), 1);
   assert.equal(await use((db) => db.get('key')), 1);
   assert.equal(await use((db) => db.put('key', 'value')), 3);
+});
+
+test('a store that cannot read its runs reuses no version, and replaces no backup', async () => {
+  const root = temporaryFolder();
+  await (await open(`${root}/db`)).close();
+  cpSync(`${root}/db`, `${root}/copy`, { recursive: true });
+  const db = await open(`${root}/db`);
+  const version = await db.putVersioned('key', 'value');
+  await db.backup(`${root}/backup`).finally(() => db.close());
+  const copy = await withLostRuns(() => open(`${root}/copy`));
+  for (let count = 0; count < 3; count++) assert.ok((await copy.putVersioned('a', '')) > version);
+  await assert.rejects(copy.backup(`${root}/backup`), { code: 'THEMIS_FOLDER_INVALID' });
+  await copy.close();
 });
 
 test.run();
