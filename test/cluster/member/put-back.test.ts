@@ -1,6 +1,6 @@
 /** A cluster whose nodes' folders are all replaced by older copies. */
 // long: it starts a cluster several times
-// real-time: it copies the real folders of nodes
+// real-time: it copies the real folders of nodes, and versions follow the wall clock
 import assert from 'node:assert/strict';
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
@@ -84,7 +84,7 @@ test('a cluster that was put back reuses no version, and refuses what it lacks',
 });
 
 test('a rolling restart begins no run, and a split keeps the floor of one', async () => {
-  const world = new NodeWorld(3, 'virtual');
+  const world = new NodeWorld(3);
   const runs = () => use(world, async (db) => storeOf(db).watches.runRecords?.({}));
   try {
     await world.startAll(nodes);
@@ -114,7 +114,7 @@ test('a rolling restart begins no run, and a split keeps the floor of one', asyn
 });
 
 test('versions rise after the record of runs was lost', async () => {
-  const world = new NodeWorld(3, 'virtual');
+  const world = new NodeWorld(3);
   try {
     await world.startAll(nodes);
     await restartAll(world);
