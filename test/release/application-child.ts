@@ -120,12 +120,6 @@ const steps = {
   async backUp(folder: string): Promise<void> {
     await despiteBusyHost(() => db.backup(folder));
   },
-  /** Waits until the background work has given the large values of `fill` so many copies. */
-  async awaitCopies(count: number): Promise<void> {
-    for (const key of ['fixed/coded/1500000', 'fixed/streamed']) {
-      while ((await despiteBusyHost(() => db.stat(key)))?.large?.present !== count) await delay(50);
-    }
-  },
   /** Waits until all replicas vote, large values have all fragments and no transaction is open. */
   async settle(shards: number): Promise<void> {
     while (!(await despiteBusyHost(() => isSettled(shards)))) await delay(50);

@@ -1,6 +1,6 @@
 /** The current build beside the previous release: in one cluster, and on one folder. */
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConnectOptions, NodeHealth } from '../../src/index.js';
 import type { Build, Builds } from './builds.js';
@@ -109,7 +109,6 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   const old = await cluster.connect(release);
   const clients = [old, await cluster.connect(release)];
   const versions = await old.run('fill');
-  await old.run('awaitCopies', 2);
   await old.run('startSagas');
   await Promise.all(clients.map((client, i) => client.run('takeLease', `job-${i}`, 60_000)));
   await Promise.all(clients.map((client, i) => client.run('startLoad', `client-${i}`)));
@@ -141,13 +140,11 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   const ledgers = await Promise.all(clients.map((client) => client.run('stopLoad')));
   const ledger = Object.assign(await write(upgraded, 'current'), ...ledgers);
   for (const client of [old, upgraded]) await client.run('verify', versions, ledger);
-  await upgraded.run('awaitCopies', 3);
   // Each build continues the watches and the backup of the other.
   for (const client of [old, upgraded, old, upgraded]) {
     position = await client.run('mark', position);
     await client.run('backUp', join(root, 'backup'));
   }
-  await old.run('settle', shards);
   await upgraded.run('awaitArchive');
   await verifyArchive(current, archive, join(root, 'restored'), ledger);
 
@@ -155,9 +152,19 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   for (const node of cluster.nodes) {
     await node.kill();
     await assert.rejects(node.restart(release), /THEMIS_FORMAT_NEWER/);
+    await verifyAllCopies(current, node);
     await node.restart(current);
   }
   await old.run('mark', position);
+  await old.run('settle', shards);
+}
+
+/** The release kept two copies of a large value. Background work has given each node one since. */
+async function verifyAllCopies(current: Build, stopped: NodeProcess): Promise<void> {
+  const copy = `${stopped.folder}-alone`;
+  cpSync(stopped.folder, copy, { recursive: true });
+  const words = ['cluster', 'recover', copy, '--ignore-running', '--yes', '--json'];
+  assert.equal(JSON.parse(await command(current, ...words)).lostValues, 0);
 }
 
 /** The archive has one span, and restores into `copy` with all its contents. */

@@ -1,7 +1,10 @@
 /**
  * Begins a run in a shard of nodes, unless the new leader can prove that it is no copy
- * (docs/internals/RUNS.md). Each leader that serves logs its ballot under `leaderKey`. A replica
- * that has been in contact with that leader, or an earlier one, has seen the log continue.
+ * (docs/internals/RUNS.md). Each leader that serves logs its ballot. A replica that has met that
+ * leader, or an earlier one, has seen the log continue.
+ *
+ *   key    `leaderKey`
+ *   value  the ballot, in decimal digits
  */
 import type { Ballot } from '../../../protocols/consensus/index.js';
 import { harmless } from '../../../runtime/base/index.js';
