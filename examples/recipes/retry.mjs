@@ -13,18 +13,3 @@ export async function retry(call, attemptsMax = 6) {
     }
   }
 }
-
-/** Runs a transaction once for each id. Repeats get the result of the first run. */
-export function idempotent(db) {
-  const results = db.sublevel('results', { valueEncoding: 'json', ttlMs: 86_400_000 });
-  return (id, callback) =>
-    retry(() =>
-      db.transaction(async (tx) => {
-        const earlier = await tx.in(results).get(id);
-        if (earlier !== undefined) return earlier.result;
-        const result = await callback(tx);
-        await tx.in(results).put(id, { result });
-        return result;
-      }),
-    );
-}

@@ -1,9 +1,9 @@
 // The shop's data and rules. It knows nothing of HTTP, and works on any form of a store.
 import { type Themis, type Transaction, typed } from 'themis-engine';
 import { openQueue } from 'themis-engine/queue';
-import { busyCounter, idGenerator } from '../recipes/counters.mjs';
+import { idGenerator } from '../recipes/counters.mjs';
 import { openOutbox } from '../recipes/outbox.mjs';
-import { idempotent } from '../recipes/retry.mjs';
+import { retry } from '../recipes/retry.mjs';
 
 export interface User {
   id: number;
@@ -50,9 +50,9 @@ export async function openShop(db: Themis) {
   const mails = openQueue<{ to: string; text: string }>(db, 'mails');
   const reports = openQueue<null>(db, 'reports');
   const nextId = idGenerator(db, 'ids');
-  const revenue = busyCounter(db, 'revenue');
+  const totals = db.sublevel<string, number>('totals', { valueEncoding: 'json' });
+  const receipts = db.sublevel<string, object>('receipts', { valueEncoding: 'json' });
   const outbox = openOutbox(db);
-  const once = idempotent(db);
 
   await db.transaction(async (tx) => {
     if ((await tx.in(products).count()) === 0) await tx.in(products).putMany(catalog);
@@ -68,7 +68,10 @@ export async function openShop(db: Themis) {
   /** Stock, order, revenue, mail and event are written together, or not at all. */
   async function order(user: User, productId: string, requestId: string): Promise<unknown> {
     const id = await nextId();
-    return once(`${user.id}:${requestId}`, async (tx: Transaction) => {
+    const request = `${user.id}:${requestId}`;
+    const place = async (tx: Transaction) => {
+      const earlier = await tx.in(receipts).get(request);
+      if (earlier !== undefined) return earlier;
       const product = await tx.in(products).get([productId]);
       if (product === undefined) throw refusal('NOT_FOUND', `there is no ${productId}`);
       if (product.stock === 0) throw refusal('SOLD_OUT', `${productId} is sold out`);
@@ -77,16 +80,18 @@ export async function openShop(db: Themis) {
       await tx.in(products).put({ ...product, stock });
       await tx.in(orders).put({ ...receipt, user: user.id, placed: new Date() });
       await tx.in(mails).add({ to: user.email, text: `your ${productId} is on its way` });
-      await revenue.add(tx, product.cents);
+      await tx.in(totals).increment('revenue', product.cents);
       await outbox.publish(tx, { product: productId, stock });
+      await tx.in(receipts).put(request, receipt, { ttlMs: 86_400_000 });
       return receipt;
-    });
+    };
+    return retry(() => db.transaction(place));
   }
 
   /** Sends the mails and reports the revenue, until `signal` aborts. */
   function work(signal: AbortSignal) {
     const send = (to: string, text: string) => console.log(`mail to ${to}: ${text}`);
-    const report = async () => console.log(`revenue: ${await revenue.total()} cents`);
+    const report = async () => console.log(`revenue: ${(await totals.get('revenue')) ?? 0} cents`);
     return Promise.all([
       mails.work(({ data }) => send(data.to, data.text), { concurrency: 4, signal }),
       reports.work(report, { signal }),
