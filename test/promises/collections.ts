@@ -480,6 +480,29 @@ export const collections: Topic = {
     await assertIndexes(db, prefix);
   },
 
+  'clear resolves with the number of records that it has deleted': alone(async (trial) => {
+    const { db, prefix, another } = trial;
+    for (const indexes of [{}, { byOwner: ['owner'] }] as const) {
+      const name = `${prefix}${Object.keys(indexes).length}`;
+      const open = (from: typeof db) => from.collection(name, { key: ['id'], indexes });
+      const [items, other] = [await open(db), await open(await another())];
+      const fill = () => items.putMany(times(4_500, (id) => ({ id, owner: id % 7 })));
+      await fill();
+      await items.put({ id: -1, owner: 0 }, { expiresMs: Date.now() - hourMs });
+      assert.is(await items.clear({ lt: [3] }), 3);
+      assert.is(await db.transaction((tx) => tx.in(items).clear({ lt: [1_100] })), 1_097);
+      assert.is(await items.clear({ lt: [1_100] }), 0);
+      await fill();
+      assert.is(await items.clear(), 4_500);
+      await fill();
+      const counts = await Promise.all([other.del([4_400]), items.clear(), other.clear()]);
+      const deleted = counts.reduce<number>((sum, count) => sum + Number(count), 0);
+      assert.is(deleted, 4_500, `each record counts once: ${counts}`);
+      assert.is(await items.count(), 0);
+      assert.equal(await db.keys({ prefix: `!$${name}$` }).all(), []);
+    }
+  }),
+
   'a stored definition changes only by dropIndex': async ({ db, prefix }) => {
     const items = await openItems(db, prefix, itemIndexes);
     await items.put({ id: 1, owner: 'o', tags: ['t'] });

@@ -54,6 +54,7 @@ import {
   type OptionsCheck,
   ownStoredKey,
   ownStoredValue,
+  parentOf,
   quotedKey,
   type RunWrites,
   storedRange,
@@ -187,8 +188,7 @@ export class CallbackWrites implements RunWrites {
    * if it needs `write`, which also reports any error.
    */
   writeAtOnce(level: AnyLevel, type: 'put' | 'del', key: unknown, value?: unknown): boolean {
-    if (this.#isFinished || this.#written !== null || !this.isIdle) return false;
-    if (this.#expired !== null || isHooked(level)) return false;
+    if (!this.#mayWriteAtOnce(level)) return false;
     try {
       const stored = ownStoredKey(level, key);
       checkUserKey(stored);
@@ -204,6 +204,26 @@ export class CallbackWrites implements RunWrites {
     } catch {
       return false;
     }
+  }
+
+  /** `writeAtOnce` for deletes of keys that are bytes. The caller must not change those. */
+  deleteAtOnce(level: AnyLevel, deletes: readonly { type: 'del'; key: Uint8Array }[]): boolean {
+    if (!this.#mayWriteAtOnce(level) || parentOf(level) !== null) return false;
+    try {
+      for (const { key } of deletes) {
+        checkUserKey(key);
+        checkKey(key);
+      }
+      this.#attempt.write(deletes, 'stable');
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #mayWriteAtOnce(level: AnyLevel): boolean {
+    if (this.#isFinished || this.#written !== null || !this.isIdle) return false;
+    return this.#expired === null && !isHooked(level);
   }
 
   /** Resolves when the condition of a call that writes nothing holds. */

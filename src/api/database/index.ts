@@ -60,6 +60,6 @@ export type {
   TransactionWriteOptions,
   WriteEncodings,
 } from './transaction.js';
-export { changedValue, readExpiry } from './transaction.js';
+export { changedValue, deleteStored, readExpiry } from './transaction.js';
 export type { SagaList, TransactionList } from './unfinished-work.js';
 export type { Change, Commit, Watch } from './watch.js';

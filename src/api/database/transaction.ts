@@ -62,6 +62,7 @@ import { type CountOptions, countKeys } from './range-methods.js';
 
 export const attemptOf = Symbol('attemptOf');
 export const readExpiry = Symbol('readExpiry');
+export const deleteStored = Symbol('deleteStored');
 export const changedValue = Symbol('changedValue');
 export const soleUpdate = Symbol('soleUpdate');
 /** Key of the application's function in a callback that wraps it. */
@@ -271,6 +272,14 @@ export class Transaction<K = string, V = string> {
   /** @internal For modules: the expiry of a stored key that was read, without the cost of `getEntry`. */
   [readExpiry](key: Uint8Array): number | undefined {
     return this.#attempt.expiryOf(key);
+  }
+
+  /** @internal For modules: a `batch` of deletes of byte keys, which the caller will not change. */
+  [deleteStored](deletes: readonly { type: 'del'; key: Uint8Array }[]): Promise<void> {
+    const { writes, scope } = this.#run;
+    if (writes.deleteAtOnce(this.#level as AnyLevel, deletes))
+      return scope.resumingWith(undefined, 'write');
+    return this.#write(deletes, { keyEncoding: 'buffer' });
   }
 
   /** @internal For modules: calls the function of an update of a stored key, as `update` does. */

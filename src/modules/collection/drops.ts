@@ -4,7 +4,7 @@
  * Each commit checks the mark, so a process that was paused deletes nothing of a successor.
  */
 import { randomUUID } from 'node:crypto';
-import type { Themis } from '../../api/database/index.js';
+import { deleteStored, type Themis } from '../../api/database/index.js';
 import type { SignalOptions } from '../../api/level/index.js';
 import { checkName, optionsAmong } from '../common/index.js';
 import {
@@ -106,5 +106,5 @@ export async function dropIndex(
 
 function deleteKeys(tx: ByteTransaction, keys: readonly Buffer[]): Promise<void> {
   const deletes = keys.map((key) => ({ type: 'del', key }) as const);
-  return tx.batch(deletes, asBuffers);
+  return tx[deleteStored](deletes);
 }

@@ -79,19 +79,23 @@ async function firstSteps(db: ByteDatabase, span: StoredSpan): Promise<ScannedRe
   return steps;
 }
 
+/** The span up to the key that is its last now; null if it has none. */
+export async function spanUpToLast(db: ByteDatabase, span: StoredSpan, options: SignalOptions) {
+  const fromEnd = { ...asBuffers, ...span, reverse: true, limit: 1 };
+  const [last] = await abortable(options.signal, () => db.keys(fromEnd).all());
+  return last === undefined ? null : { gte: span.gte, lt: spanAfter(span, last).gte };
+}
+
 /** Yields the records of one step at a time. Some may have changed since their scan. */
 export async function* scannedSteps(db: ByteDatabase, whole: StoredSpan, options: SignalOptions) {
-  const fromEnd = { ...asBuffers, ...whole, reverse: true, limit: 1 };
-  const [end] = await abortable(options.signal, () => db.keys(fromEnd).all());
-  if (end === undefined) return;
-  let span = { gte: whole.gte, lt: spanAfter(whole, end).gte };
-  for (;;) {
+  let rest = await spanUpToLast(db, whole, options);
+  while (rest !== null && !rest.gte.equals(rest.lt)) {
+    const span = rest;
     const steps = await abortable(options.signal, () => firstSteps(db, span));
     const last = steps.at(-1)?.at(-1)?.[0];
     if (last === undefined) return;
     yield* steps;
-    if (last.equals(end)) return;
-    span = spanAfter(span, last);
+    rest = spanAfter(span, last);
   }
 }
 
@@ -112,7 +116,7 @@ export async function commitStep(
       try {
         await transact(async (tx) => {
           if (++attempts > 1 && (await isLastGone(db, part))) part = firstHalf(part);
-          await work(
+          return await work(
             tx,
             part.map(([key]) => key),
             done + part.length === step.length,

@@ -249,8 +249,8 @@ export interface CollectionCalls<T, Key, Indexes, Input = T> extends RecordQueri
   ): Promise<T>;
   /** Resolves with whether there was such a record. */
   del(key: Key, options?: Omit<RecordWriteOptions, keyof Lifetime>): Promise<boolean>;
-  /** Deletes a range of keys, or all records. Only in a transaction is that atomic. */
-  clear(options?: QueryBounds<Key> & SignalOptions): Promise<void>;
+  /** Deletes a range or all records; resolves with their number. Atomic only in a transaction. */
+  clear(options?: QueryBounds<Key> & SignalOptions): Promise<number>;
   /** The queries of an index. */
   by<Name extends keyof Indexes & string>(
     index: Name,

@@ -1,11 +1,14 @@
 /** Long jobs on a collection end in a bounded number of attempts while records expire or change. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openMemory, type Themis } from '../../../src/index.js';
-import { refused, times } from '../../promises/trial.js';
+import { encodeTuple } from '../../../src/api/level/index.js';
+import { openMemory, type Themis, type Transaction } from '../../../src/index.js';
+import { CollectionLayout } from '../../../src/modules/collection/layout.js';
+import { asAnother, refused, times } from '../../promises/trial.js';
 
 const records = 600;
 const key = ['id'] as const;
+const asHex = { keyEncoding: 'hex' };
 const byId = { byId: key };
 const raise = ({ id, count }: { id: number; count: number }) => ({ id, count: count + 1 });
 
@@ -22,7 +25,8 @@ const jobs: Record<string, (db: Themis) => Promise<number>> = {
   },
   clear: async (db) => {
     const items = await db.collection('items', { key });
-    await items.clear();
+    const deleted = await items.clear();
+    assert.ok(deleted > records - 40 && deleted < records, `${deleted} had not expired`);
     return items.count();
   },
 };
@@ -65,6 +69,51 @@ test('a pass does not follow the records that are appended during it', async () 
   const onProgress = (progress: { records: number }) => seen.push(progress.records) < 5 && append();
   const indexed = await db.collection('items', { key, indexes: byId, onProgress });
   assert.equal([seen, await indexed.by('byId').count()], [[256, 300], next]);
+});
+
+/** Runs `beside` between each callback and its commit. */
+function interrupt(db: Themis, beside: (tx: Transaction) => unknown): void {
+  const transaction = db.transaction.bind(db);
+  db.transaction = (callback, options) =>
+    transaction(async (tx) => {
+      const result = await callback(tx);
+      await beside(tx);
+      return result;
+    }, options);
+}
+
+test('a clear deletes the entries of an index that is added during a step', async () => {
+  await using db = await openMemory();
+  const items = await db.collection('items', { key });
+  await items.putMany(times(records, (id) => ({ id })));
+  let steps = 0;
+  const addIndex = () => db.collection('items', { key, indexes: byId });
+  interrupt(db, () => steps++ === 0 && asAnother(addIndex));
+  assert.is(await items.clear(), records);
+  assert.equal(await db.keys({ prefix: '!$items$' }).all(), []);
+});
+
+test('a clear does not follow the records that are appended during it', async () => {
+  await using db = await openMemory();
+  const items = await db.collection('items', { key });
+  await items.putMany(times(10_000, (id) => ({ id })));
+  const prefix = new CollectionLayout('items', key).records;
+  let next = 10_000;
+  interrupt(db, (tx) => tx.put(encodeTuple([next++], prefix).toString('hex'), '', asHex));
+  // The end of the range is fixed after the first step.
+  assert.is(await items.clear(), 10_001);
+});
+
+test('a clear shows its deletes to hooks and listeners', async () => {
+  await using db = await openMemory();
+  const items = await db.collection('items', { key, indexes: byId });
+  await items.putMany(times(3, (id) => ({ id })));
+  let [hooked, announced] = [0, 0];
+  db.hooks.prewrite.add(() => hooked++);
+  db.on('write', (operations) => {
+    announced += operations.length;
+  });
+  assert.equal([await items.clear(), hooked, announced], [3, 6, 6]);
 });
 
 test('an index that joins an interrupted migration gets all records', async () => {

@@ -74,9 +74,13 @@ test('each commit of a pass is bounded in bytes and in entries', async () => {
   await tagged.putMany(times(32, (id) => ({ id, name, tags: times(100, (tag) => tag) })));
   const commits = commitsOf(db);
   const migrations = { 1: { defaults: { text } } };
-  await (await db.collection('grown', { key, migrations })).clear();
+  await db.collection('grown', { key, migrations });
   const largest = Math.max(...commits.map((commit) => commit.length));
-  assert.ok(largest <= 10 && commits.length >= 6, `${largest} records in a commit`);
+  assert.ok(largest <= 10 && commits.length >= 3, `${largest} records in a commit`);
+  const withIndex = await db.collection('grown', { key, migrations, indexes: { byId: key } });
+  commits.length = 0;
+  await withIndex.clear();
+  assert.ok(commits.length >= 3, `the clear has read 6 MiB for ${commits.length} commits`);
   const indexed = await db.collection('tagged', { key, indexes: { byTag: ['tags', 'name'] } });
   assert.is(await indexed.by('byTag').count(), 3_200);
   await indexed.clear();
