@@ -380,7 +380,7 @@ const windows: readonly ChaosBug[] = [
 function withoutReadShard(condition: string): Edit {
   const find = '!isEmpty && !written.has(number)';
   return {
-    file: 'src/cluster/router/versioned-attempt.js',
+    file: 'src/protocols/transaction/versioned-attempt.js',
     find,
     replace: `${find} && !(${condition})`,
   };

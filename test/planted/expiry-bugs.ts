@@ -40,7 +40,7 @@ export const expiryBugs: readonly PlantedBug[] = [
   },
   {
     name: "the iterator of a client's transaction judges each page by the clock",
-    file: 'src/cluster/router/versioned-attempt.js',
+    file: 'src/protocols/transaction/versioned-attempt.js',
     find: 'shard.iterate(range, this.#wallMs || undefined)',
     replace: 'shard.iterate(range)',
     ...caughtBy('connect', atOneTime),

@@ -3,13 +3,13 @@
  * and a client asks a node to do that. A client's scan first tries without a pause.
  */
 
+import type { KeyShards } from '../../protocols/metadata/index.js';
 import { isLeaderLost, isThemisError, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { Cut, ShardService } from '../../store/contract/index.js';
 import type { ScanMemory } from '../../store/scans/index.js';
 import { cutUnavailable } from './cut-errors.js';
-import type { KeyShards } from './followed-slots.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
 import type { ShardLeader } from './shard-leader.js';

@@ -1,8 +1,14 @@
-/** Attempts at leaders behind connections: see versioned-attempt.ts. */
+/** The leaders of a router's shards, for attempts that run outside of their processes. */
 
-import type { Attempts, TrackedPoint } from '../../protocols/transaction/index.js';
+import type {
+  AttemptCommit,
+  PinnedShard,
+  RemoteShards,
+  TrackedPoint,
+} from '../../protocols/transaction/index.js';
 import { harmless, isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
+import { readBy } from '../../storage/state/index.js';
 import type {
   NodeCoordinator,
   ShardService,
@@ -16,8 +22,8 @@ import {
   withReceipt,
 } from './commit-outcome.js';
 import { unlessDone } from './coordinated-commit.js';
+import { HeldVersion } from './held-shard.js';
 import type { Route, RoutedShards } from './shard-route.js';
-import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 
 export interface RemoteAttemptsDeps extends RoutedShards {
   readonly clock: Clock;
@@ -31,16 +37,21 @@ interface CommitDeps extends RemoteAttemptsDeps {
 
 type CommitAnswer = Promise<ThemisError | null>;
 
-export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts {
+export function routedLeaders(deps: RemoteAttemptsDeps): RemoteShards {
   const { routeTo } = deps;
   const commitDeps = { ...deps, points: new RecentPoints(deps.clock) };
-  const shards: RemoteShards = {
-    ...deps,
-    commit: (transaction, sent) => commit(commitDeps, transaction, sent),
-  };
   return {
-    begin: (attempt) => new VersionedAttempt(shards, attempt),
-    mayLockShards: false,
+    shardOf: deps.shardOf,
+    shardsOf: (range) => deps.keyShards().shardsOf(range),
+    track: (shard, request) => routeTo(shard).calls.track(request),
+    checkReads: (shard, reads) => routeTo(shard).calls.checkReads(reads),
+    // A check of no keys confirms the leadership, and waits for the whole version.
+    confirmReads: (shard, reads) => {
+      const tracked = reads.tracked && { ...reads.tracked, keys: [], spans: [] };
+      return routeTo(shard).calls.checkReads({ ...reads, tracked });
+    },
+    pin: (shard) => pin(routeTo(shard)),
+    commit: (transaction, sent) => commit(commitDeps, transaction, sent),
     takeTurn: (shard, keys) => {
       return routeTo(shard).leader.call(async ({ commits }) => {
         const ticket = await commits.takeTurn(keys).catch((error: unknown) => {
@@ -58,10 +69,24 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts {
   };
 }
 
+async function pin({ leader }: Route): Promise<PinnedShard> {
+  const held = await leader.call(
+    async (service) => new HeldVersion(service, await service.hold()),
+    (late) => late.release(),
+  );
+  return {
+    iterate: (range, wallMs) => {
+      const cursor = held.iterate(range, wallMs);
+      return readBy(cursor, (count) => leader.unlessDeposed(held.service, cursor.nextv(count)));
+    },
+    release: () => held.release(),
+  };
+}
+
 async function commit(
   deps: CommitDeps,
-  unnamed: Omit<TransactionCommit, 'name'>,
-  sent: () => void,
+  unnamed: AttemptCommit,
+  sent: (() => void) | null = null,
   // The commit of a restore has exactly one operation.
   hasReceipt = unnamed.parts[0]?.operations[0]?.type !== 'blob',
 ): Promise<void> {
@@ -77,7 +102,7 @@ async function commit(
   if (failure === null) return;
   // The receipt must not take a commit over a limit.
   const isTooLarge = isThemisError(failure, 'THEMIS_BATCH_TOO_LARGE');
-  if (isTooLarge && hasReceipt) return commit(deps, unnamed, () => undefined, false);
+  if (isTooLarge && hasReceipt) return commit(deps, unnamed, null, false);
   throw failure;
 }
 

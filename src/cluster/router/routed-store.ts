@@ -5,7 +5,7 @@
  */
 
 import type { SlotMap } from '../../protocols/metadata/index.js';
-import { slotOf } from '../../protocols/metadata/index.js';
+import { KeyShards, slotOf } from '../../protocols/metadata/index.js';
 import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.js';
 import type {
   TransactionPeer,
@@ -62,7 +62,7 @@ import {
 } from '../../store/writes/index.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
-import { FollowedSlots, KeyShards, type SlotSource } from './followed-slots.js';
+import { FollowedSlots, type SlotSource } from './followed-slots.js';
 import { MergedCommands } from './merged-commands.js';
 import { ReadDeadlines } from './read-deadlines.js';
 import { RecentCommits } from './recent-commits.js';

@@ -9,12 +9,13 @@ import {
   TransactionRunner,
   type TransactionShards,
   type Transactions,
+  versionedAttempts,
 } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 import type { WriteOperation } from '../../store/writes/index.js';
 import type { RouterForm } from './cut-taker.js';
-import { type RemoteAttemptsDeps, remoteAttempts } from './remote-attempts.js';
+import { type RemoteAttemptsDeps, routedLeaders } from './remote-attempts.js';
 
 interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly form: RouterForm;
@@ -25,7 +26,8 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
   const { form, timers, keepAlive, conflicted, keyShards, routeTo, shardOf } = deps;
   const runner = { timers, keepAlive, conflicted };
   if (form !== 'embedded') {
-    return new TransactionRunner({ ...runner, attempts: remoteAttempts(deps) });
+    const attempts = versionedAttempts(routedLeaders(deps), false);
+    return new TransactionRunner({ ...runner, attempts });
   }
   const shards: TransactionShards = {
     shardOf,

@@ -1,10 +1,10 @@
 /** A router's route to one shard: calls to its leader, ordered writes, commits. */
 
+import type { KeyShards } from '../../protocols/metadata/index.js';
 import type { ShardCommits } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import { CommandSender } from './command-sender.js';
-import type { KeyShards } from './followed-slots.js';
 import { routedCommits } from './routed-commits.js';
 import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
 import { ShardLeader, type ShardLeaderDeps } from './shard-leader.js';

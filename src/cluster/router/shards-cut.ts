@@ -2,13 +2,13 @@
  * A cut that this process reads at the shards' leaders, with the slot map under which it was taken.
  */
 
+import type { KeyShards } from '../../protocols/metadata/index.js';
 import { groupBy, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { inSlices, type SlicePace } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { BoundedMerge, type ScanMemory } from '../../store/scans/index.js';
-import type { KeyShards } from './followed-slots.js';
 import type { HeldShard } from './held-shard.js';
 import type { HeldShards } from './paused-shards.js';
 

@@ -4,6 +4,7 @@
  * and the watch would miss that write.
  */
 
+import type { KeyShards } from '../../protocols/metadata/index.js';
 import { groupOf, type SlotMap } from '../../protocols/metadata/index.js';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import {
@@ -14,7 +15,7 @@ import {
 } from '../../runtime/io/index.js';
 import type { Versions } from '../../store/watch/index.js';
 import type { Latch, OrderedWrites } from '../../store/writes/index.js';
-import type { FollowedSlots, KeyShards } from './followed-slots.js';
+import type { FollowedSlots } from './followed-slots.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;

@@ -39,6 +39,7 @@ export {
   storeIdOf,
   type ValueRisk,
 } from './introduction.js';
+export { KeyShards } from './key-shards.js';
 export type {
   ClusterChange,
   JoinRequest,

@@ -4,6 +4,7 @@
  *   transaction-runner   retries within a budget
  *   retry-turns          the turns of attempts that follow a conflict
  *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
+ *   versioned-attempt    the same for shards in other processes
  *   remote-reads         a leader's reads and validation for attempts in other processes
  *   commit-protocol      the protocols of commits over several shards, and the isolation of each
  *   coordinator/         the caller's side of each protocol
@@ -25,7 +26,7 @@
  * - An attempt sees one point in time, plus its own writes.
  * - While no transaction is open, plain writes are neither recorded nor delayed.
  *
- * May import: base, config, io, telemetry, codec, state.
+ * May import: base, config, io, telemetry, codec, state, metadata.
  */
 
 export {
@@ -114,6 +115,7 @@ export type {
   VersionRead,
 } from './participant/shard-commits.js';
 export { trackedRead } from './remote-reads.js';
+export type { AttemptCommit, PinnedShard, RemoteShards, ShardLeaders } from './remote-shards.js';
 export {
   type LeaderTransaction,
   RemoteTransactions,
@@ -135,4 +137,5 @@ export {
   type Transactions,
   type TransactionWork,
 } from './transactions.js';
+export { versionedAttempts } from './versioned-attempt.js';
 export type { TransactionOperation } from './write-set.js';

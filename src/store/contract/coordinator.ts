@@ -4,12 +4,7 @@
  */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
-import type {
-  Deadlines,
-  OnVersion,
-  ProtocolName,
-  ShardPart,
-} from '../../protocols/transaction/index.js';
+import type { AttemptCommit } from '../../protocols/transaction/index.js';
 import type { KeyRange, ThemisError } from '../../runtime/base/index.js';
 import type { SlicePace } from '../../runtime/io/index.js';
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
@@ -57,21 +52,13 @@ export interface Cut {
   release(): void;
 }
 
-/** A transaction whose callback has ended. */
-export interface TransactionCommit {
+export interface TransactionCommit extends AttemptCommit {
   /** Unique among all transactions. */
   readonly name: string;
-  readonly protocol: ProtocolName;
   /** The commit is refused under any other ballot of its home shard. */
   readonly ballot?: number;
-  /** Only for a commit of one part. The version lacks the offset of `shownVersion`. */
-  readonly onVersion?: OnVersion;
   /** At the coordinator: other clients are active, so the parts take their steps in small waves. */
   readonly isContended?: boolean;
-  /** The first part is at the home shard, which logs the decision. */
-  readonly parts: readonly (ShardPart & { readonly shard: number })[];
-  /** Replaces the `expiresMs` of the parts if a turn holds up expiries. */
-  readonly deadlines?: Deadlines;
 }
 
 export interface CommitOutcome {

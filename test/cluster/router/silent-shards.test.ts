@@ -1,9 +1,9 @@
 /** Writes pass a read for a lost shard, and not for an election, a long way or a slow cluster. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyShards } from '../../../src/cluster/router/followed-slots.js';
 import type { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
 import { SilentShards } from '../../../src/cluster/router/silent-shards.js';
+import type { KeyShards } from '../../../src/protocols/metadata/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { VirtualTime } from '../../network/resilience/virtual-time.js';
 

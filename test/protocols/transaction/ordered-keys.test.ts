@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slotOfRange } from '../../../src/cluster/router/followed-slots.js';
 import { slotOf } from '../../../src/protocols/metadata/index.js';
+import { slotOfRange } from '../../../src/protocols/metadata/key-shards.js';
 import { orderKeyOf } from '../../../src/protocols/transaction/common/ordered-keys.js';
 import { isInOrderedSublevel, keyOf } from '../../../src/protocols/transaction/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';

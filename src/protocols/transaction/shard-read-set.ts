@@ -1,11 +1,7 @@
 /** An attempt's reads of one shard behind a connection, all of one version of it. */
-import type {
-  KeySpan,
-  Reads,
-  TrackedPoint,
-  TrackedRead,
-  VersionedReads,
-} from '../../protocols/transaction/index.js';
+import type { KeySpan } from './common/key-span.js';
+import type { Reads } from './common/recent-writes.js';
+import type { TrackedPoint, TrackedRead, VersionedReads } from './participant/shard-commits.js';
 
 /**
  * Invariant: all reads are of one ballot and valid at one version; `add` reports a read that is

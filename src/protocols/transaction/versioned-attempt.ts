@@ -23,28 +23,6 @@
  * Commit. The attempt sends each shard's read set and writes to one node, which coordinates.
  */
 
-import { shownVersion } from '../../protocols/metadata/index.js';
-import {
-  type AttemptDeps,
-  AttemptShell,
-  type Deadlines,
-  isRefused,
-  type KeySpan,
-  keyOf,
-  MergedCursor,
-  nameOf,
-  noSingleVersion,
-  type OnVersion,
-  type Reads,
-  type RunningAttempt,
-  spanOf,
-  type TransactionOperation,
-  type ValueRead,
-  type VersionedReads,
-  writeConflict,
-  writesByShard,
-  writtenKeys,
-} from '../../protocols/transaction/index.js';
 import {
   groupBy,
   isLeaderLost,
@@ -55,18 +33,24 @@ import {
   ThemisError,
 } from '../../runtime/base/index.js';
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
-import type { TransactionCommit } from '../../store/contract/index.js';
-import { HeldVersion } from './held-shard.js';
+import { shownVersion } from '../metadata/index.js';
+import { type AttemptDeps, AttemptShell, type Deadlines, writeConflict } from './attempt-shell.js';
+import {
+  type Attempts,
+  noSingleVersion,
+  type RunningAttempt,
+  writesByShard,
+  writtenKeys,
+} from './attempts.js';
+import { isRefused } from './common/cross-shard-commit.js';
+import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
+import type { Reads } from './common/recent-writes.js';
+import type { OnVersion } from './common/write-check.js';
+import { MergedCursor } from './merged-cursor.js';
+import type { ValueRead, VersionedReads } from './participant/shard-commits.js';
+import type { AttemptCommit, PinnedShard, RemoteShards } from './remote-shards.js';
 import { ShardReadSet } from './shard-read-set.js';
-import type { RoutedShards } from './shard-route.js';
-
-type UnnamedCommit = Omit<TransactionCommit, 'name'>;
-
-/** The shards of a cluster, as an attempt calls them. */
-export interface RemoteShards extends RoutedShards {
-  /** Calls `sent` when later reads would see the commit; only for a commit within one shard. */
-  commit(transaction: UnnamedCommit, sent: () => void): Promise<void>;
-}
+import type { TransactionOperation } from './write-set.js';
 
 /** A read, with one call to each shard in `keys`. */
 interface ShardsRead {
@@ -84,12 +68,20 @@ interface CachedRead extends ValueRead {
 /** Keys in one request for versions. */
 const versionsAtOnce = 128;
 const nothingRead = { keys: [], ranges: [], tracked: null } as const;
-const noKeys: Reads = { keys: [], spans: [] };
+
+/** Attempts at leaders in other processes. */
+export function versionedAttempts(shards: RemoteShards, mayLockShards: boolean): Attempts {
+  return {
+    begin: (deps) => new VersionedAttempt(shards, deps),
+    mayLockShards,
+    takeTurn: (shard, keys) => shards.takeTurn(shard, keys),
+  };
+}
 
 /**
  * Invariants: a key is fetched once for its value; an ended attempt pins no version of a shard.
  */
-export class VersionedAttempt extends AttemptShell implements RunningAttempt {
+class VersionedAttempt extends AttemptShell implements RunningAttempt {
   readonly unlocked = null;
   readonly #shards: RemoteShards;
   readonly #deps: AttemptDeps;
@@ -101,7 +93,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   /** By shard: the keys of a request for versions that is not sent yet. */
   readonly #versionBatches = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
   /** Versions that open cursors read. */
-  readonly #pins = new Set<HeldVersion>();
+  readonly #pins = new Set<PinnedShard>();
   #hasPinned = false;
   /** Values count as expired by this time; 0 until a leader has named one. */
   #wallMs = 0;
@@ -156,7 +148,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
 
   iterate(range: KeyRange): StoreCursor {
     this.checkCallback();
-    const shards = this.#shards.keyShards().shardsOf(range);
+    const shards = this.#shards.shardsOf(range);
     const readSets = () => shards.map((shard) => must(this.#readSets.get(shard), 'it was opened'));
     let unchecked: KeySpan[] = [];
     const cursor = this.cursorOver(range, {
@@ -209,16 +201,11 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     });
     const commit = { protocol: protocol.name, parts };
     const transaction = onVersion ? withVersion(commit, onVersion) : commit;
-    try {
-      if (deadlines.held.size === 0) {
-        await this.#shards.commit(transaction, proposed);
-      } else {
-        // `proposed` would end the turn, which must delay expiries until the commit is validated.
-        await this.#shards.commit({ ...transaction, deadlines }, () => undefined);
-      }
-    } catch (error) {
-      if (isRefused(error)) this.conflicted(error);
-      throw error;
+    if (deadlines.held.size === 0) {
+      await this.#conflictIfRefused(this.#shards.commit(transaction, proposed));
+    } else {
+      // `proposed` would end the turn, which must delay expiries until the commit is validated.
+      await this.#conflictIfRefused(this.#shards.commit({ ...transaction, deadlines }));
     }
   }
 
@@ -232,8 +219,10 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   /** Validates a read-only attempt. The reads of one shard need only a confirmed leadership. */
   async #commitReads(): Promise<void> {
     const readSets = [...this.#readSets.values()];
-    if (readSets.length === 1) await this.#validate(readSets, noKeys);
-    else if (this.#isSerializable) await this.#validate(readSets);
+    const [only, other] = readSets;
+    if (only !== undefined && other === undefined) {
+      await this.#conflictIfRefused(this.#shards.confirmReads(only.number, only.unchanged()));
+    } else if (this.#isSerializable) await this.#validate(readSets);
   }
 
   /** Written keys must be unchanged since the reads, so their shards must track writes, too. */
@@ -246,10 +235,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   async #openCursor(shards: readonly number[], range: KeyRange): Promise<StoreCursor> {
     await this.#fetch({ keys: withoutKeys(shards), span: spanOf(range) });
     const opened = shards.map(async (number) => {
-      const shard = await this.#shards.routeTo(number).leader.call(
-        async (service) => new HeldVersion(service, await service.hold()),
-        (late) => late.release(),
-      );
+      const shard = await this.#shards.pin(number);
       this.#pins.add(shard);
       this.#hasPinned = true;
       // Releases a pin that has arrived after the end.
@@ -259,11 +245,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     });
     const held = await Promise.all(opened);
     this.checkOpen();
-    const cursors = held.map((shard) => {
-      const cursor = shard.iterate(range, this.#wallMs || undefined);
-      const { leader } = this.#shards.routeTo(shard.service.group);
-      return readBy(cursor, (count) => leader.unlessDeposed(shard.service, cursor.nextv(count)));
-    });
+    const cursors = held.map((shard) => shard.iterate(range, this.#wallMs || undefined));
     const merged = new MergedCursor(cursors, range.reverse === true);
     return {
       nextv: (count) => merged.nextv(count),
@@ -272,7 +254,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     };
   }
 
-  #unpin(shards: Iterable<HeldVersion>): void {
+  #unpin(shards: Iterable<PinnedShard>): void {
     for (const shard of shards) if (this.#pins.delete(shard)) shard.release();
   }
 
@@ -335,7 +317,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     // At a join, the leader chooses the time.
     const wallMs = this.#readSets.has(shard) && this.#wallMs > 0 ? this.#wallMs : undefined;
     const request = { keys, span, withVersions, keepMs, keysOnly, wallMs };
-    const read = await this.#shards.routeTo(shard).calls.track(request);
+    const read = await this.#shards.track(shard, request);
     let readSet = this.#readSets.get(shard);
     if (readSet === undefined) {
       readSet = new ShardReadSet(shard, read.point);
@@ -355,11 +337,14 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   /** Rejects with a conflict if `reads` have changed at a leader. Default: its whole read set. */
   async #validate(readSets: readonly ShardReadSet[], reads?: Reads): Promise<void> {
     const checks = readSets.map((readSet) => {
-      const unchanged = readSet.unchanged(reads);
-      return this.#shards.routeTo(readSet.number).calls.checkReads(unchanged);
+      return this.#shards.checkReads(readSet.number, readSet.unchanged(reads));
     });
+    await this.#conflictIfRefused(Promise.all(checks));
+  }
+
+  async #conflictIfRefused(call: Promise<unknown>): Promise<void> {
     try {
-      await Promise.all(checks);
+      await call;
     } catch (error) {
       if (isRefused(error)) this.conflicted(error);
       throw error;
@@ -389,7 +374,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
 }
 
 /** Throws THEMIS_ACROSS_SHARDS. */
-function withVersion(commit: UnnamedCommit, onVersion: OnVersion): UnnamedCommit {
+function withVersion(commit: AttemptCommit, onVersion: OnVersion): AttemptCommit {
   const [only, other] = commit.parts;
   if (only === undefined || other !== undefined) throw noSingleVersion();
   return { ...commit, onVersion: (version) => onVersion(shownVersion(only.shard, version)) };

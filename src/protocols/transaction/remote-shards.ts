@@ -1,0 +1,55 @@
+/**
+ * The leaders of a store's shards, as a transaction in another process calls them: the nodes of a
+ * cluster, or the process that has a folder open. See versioned-attempt.ts.
+ */
+import type { KeyRange } from '../../runtime/base/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+import type { Deadlines } from './attempt-shell.js';
+import type { LeaderTurn } from './attempts.js';
+import type { ProtocolName } from './common/cross-shard-commit.js';
+import type { Reads } from './common/recent-writes.js';
+import type { OnVersion } from './common/write-check.js';
+import type {
+  ShardPart,
+  TrackedRead,
+  TrackRequest,
+  VersionedReads,
+} from './participant/shard-commits.js';
+
+/** A transaction whose callback has ended. */
+export interface AttemptCommit {
+  readonly protocol: ProtocolName;
+  /** Only for a commit of one part. The version lacks the offset of `shownVersion`. */
+  readonly onVersion?: OnVersion;
+  /** The first part is at the home shard, which logs the decision. */
+  readonly parts: readonly (ShardPart & { readonly shard: number })[];
+  /** Replaces the `expiresMs` of the parts if a turn holds up expiries. */
+  readonly deadlines?: Deadlines;
+}
+
+/** A version of a shard that has all writes that were committed before the call of `pin`. */
+export interface PinnedShard {
+  /** Values count as expired by `wallMs`. Default: the leader's clock. */
+  iterate(range: KeyRange, wallMs?: number): StoreCursor;
+  /** Call it once, after the cursors are closed. */
+  release(): void;
+}
+
+export interface ShardLeaders {
+  track(shard: number, request: TrackRequest): Promise<TrackedRead>;
+  /** Rejects with THEMIS_TRANSACTION_CONFLICT if any of the reads has changed. */
+  checkReads(shard: number, reads: VersionedReads): Promise<void>;
+  /** Resolves when the values that were read are committed. They may have changed since. */
+  confirmReads(shard: number, reads: VersionedReads): Promise<void>;
+  pin(shard: number): Promise<PinnedShard>;
+  /** See Attempts. */
+  takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
+  /** Calls `sent` when later reads would see the commit; only for a commit within one shard. */
+  commit(transaction: AttemptCommit, sent?: () => void): Promise<void>;
+}
+
+export interface RemoteShards extends ShardLeaders {
+  shardOf(key: Uint8Array): number;
+  /** The shards that may have keys of a range. */
+  shardsOf(range: KeyRange): readonly number[];
+}
