@@ -8,6 +8,7 @@ import {
   RemoteStore,
   requireUpgradedOwner,
 } from '../../network/session/index.js';
+import { KeyShards, SlotMap } from '../../protocols/metadata/index.js';
 import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import {
@@ -21,6 +22,7 @@ import {
   systemFailure,
   unlessRefused,
 } from '../../runtime/io/index.js';
+import { loadKernel } from '../../runtime/kernel/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
   acquireReadLock,
@@ -93,14 +95,16 @@ export async function attachedStore(folder: string): Promise<PublicStore | Unatt
     if (port === null) return 'silent';
     caller = new Caller(port, { timers, keepAlive: keepProcessAlive });
     const greeting = await greetOwner(caller);
-    const { isCommand, ageMs, storeId } = greeting;
+    const { isCommand, ageMs, storeId, slots } = greeting;
     isAnswered = true;
     const restMs = limits.ownerCommandMs - ageMs;
     if (isCommand && restMs > 0) await ask(caller, 'rest', { ms: restMs });
     // Unlike the greeting, this fails once the owner has closed its store.
     await ask(caller, 'blobs', {});
     requireUpgradedOwner(greeting);
-    return new RemoteStore(new DirectLink(caller), storeId);
+    const map = slots === undefined ? undefined : SlotMap.decode(Buffer.from(slots, 'base64'));
+    const keyShards = map && new KeyShards(map, loadKernel().kernel);
+    return new RemoteStore(new DirectLink(caller, keyShards), storeId);
   } catch (error) {
     caller?.close();
     if (isThemisError(error, 'THEMIS_CLOSED')) return isAnswered ? 'ended' : 'silent';

@@ -93,6 +93,7 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
     // Backups, restores and archives use the whole store.
     acquireForBackup: undefined,
     acquireForArchive: undefined,
+    servedLeaders: undefined,
     writeFloor: undefined,
     dropHistory: undefined,
     directTables: undefined,

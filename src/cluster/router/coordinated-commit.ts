@@ -8,12 +8,12 @@ import {
   type CommittingShard,
   CommitWaves,
   commandBytesOf,
+  commitOnePart,
   commitProtocols,
   isNeverLogged,
-  type TransactionOperation,
   type WriteCheck,
   weightOf,
-  whileUnchanged,
+  withDeadlines,
 } from '../../protocols/transaction/index.js';
 import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -40,8 +40,9 @@ export function coordinate(
 ): Promise<ThemisError | null> {
   const { parts } = transaction;
   const [first, second] = parts;
-  const commit = () => coordinateNow(transaction, deps);
-  if (writeLimits === undefined || first === undefined) return commit();
+  if (first === undefined) return Promise.resolve(null);
+  const commit = () => coordinateAt(ownReplica(first.shard, deps.routeTo), transaction, deps);
+  if (writeLimits === undefined) return commit();
   const bytes = parts.reduce((sum, { operations }) => sum + throttledBytes(operations), 0);
   if (second === undefined || bytes < limits.archiveLargeWriteBytes) {
     return writeLimits.throttle.delayAnswer(bytes, commit());
@@ -62,14 +63,13 @@ function asRefusal(error: unknown): ThemisError {
   throw error;
 }
 
-function coordinateNow(
+/** `home` is a replica of the first shard in this process. */
+export function coordinateAt(
+  home: ShardService,
   transaction: TransactionCommit,
   deps: NodeCommitDeps,
 ): Promise<ThemisError | null> {
-  const { routeTo } = deps;
-  const [first, second] = transaction.parts;
-  if (first === undefined) return Promise.resolve(null);
-  const home = ownReplica(first.shard, routeTo);
+  const [, second] = transaction.parts;
   // Throws unless this replica leads.
   const { ballot, participant } = home.transactionShard();
   if (ballot !== (transaction.ballot ?? ballot)) return Promise.resolve(notLeader(null));
@@ -82,19 +82,6 @@ function coordinateNow(
 
 function weightOfPart({ operations, reads }: NumberedPart): number {
   return weightOf(operations, reads.keys.length + (reads.tracked?.keys.length ?? 0));
-}
-
-/** Limits the `expiresMs` of the parts to the values whose expiries are not held up. */
-function withDeadlines(transaction: TransactionCommit): TransactionCommit {
-  const { deadlines, protocol } = transaction;
-  // Only serializable protocols call `outlast`.
-  if (deadlines === undefined || commitProtocols[protocol].isolation !== 'serializable') {
-    return transaction;
-  }
-  const parts = transaction.parts.map((part) => {
-    return { ...part, reads: { ...part.reads, expiresMs: deadlines.beforeMs } };
-  });
-  return { ...transaction, parts };
 }
 
 /** Times the commit. A refusal is a result, not a rejection, so it is inspected too. */
@@ -130,17 +117,7 @@ async function commitAtHome(
   const { ballot, participant } = shard;
   const { commits } = routeTo(first.shard);
   if (parts.length === 1) {
-    const operations = first.operations as readonly TransactionOperation[];
-    return whileUnchanged(shard, first.reads, (check) => {
-      const options = {
-        check,
-        ticket: first.ticket ?? undefined,
-        expiresMs: first.reads.expiresMs,
-        held: deadlines?.held.get(first.shard),
-        onVersion: transaction.onVersion,
-      };
-      return commits.write(ballot, options, (numbered) => shard.writeChecked(operations, numbered));
-    });
+    return commitOnePart(shard, transaction, (...write) => commits.write(ballot, ...write));
   }
   const routed = partAt(first, routeTo);
   let isWritten = false;

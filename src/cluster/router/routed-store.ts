@@ -9,6 +9,7 @@ import { KeyShards, slotOf } from '../../protocols/metadata/index.js';
 import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.js';
 import type {
   TransactionPeer,
+  TransactionRunner,
   Transactions,
   UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
@@ -39,6 +40,7 @@ import type {
   KeyEntry,
   NodeCoordinator,
   RemoteClock,
+  ServedLeaders,
   StoreSpace,
   ValueStat,
 } from '../../store/contract/index.js';
@@ -74,7 +76,7 @@ import { RoutedJoins } from './routed-joins.js';
 import { RoutedLeases } from './routed-leases.js';
 import { type ReadNear, RoutedReads } from './routed-reads.js';
 import { RoutedRepair } from './routed-repair.js';
-import { routedTransactions, writeBlind } from './routed-transactions.js';
+import { embeddedLeaders, routedTransactions, writeBlind } from './routed-transactions.js';
 import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
 import type { ShardLeader } from './shard-leader.js';
 import { type Route, type RouteDeps, type RoutedShards, routeOf } from './shard-route.js';
@@ -134,7 +136,7 @@ export class RoutedStore implements DataStore {
   readonly #changes: RoutedChanges;
   readonly watches: Watches;
   /** Unlike `transactions`, it neither follows a split nor waits for earlier reads. */
-  readonly #runner: Transactions;
+  readonly #runner: TransactionRunner;
   #cachedKeyShards: KeyShards | null = null;
   readonly transactions: Transactions;
   readonly commands: Commands;
@@ -226,6 +228,12 @@ export class RoutedStore implements DataStore {
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
     const { transactions } = this;
     this.arbitration = new RoutedLeases({ ...common, transactions, followed: this.#followed });
+  }
+
+  /** Only for an embedded cluster, whose slot map is constant. */
+  protected serveEmbedded(): ServedLeaders {
+    const leaders = embeddedLeaders({ ...this.#deps, ...this.#shards, own: null });
+    return { ...leaders, queues: this.#runner.queues, slots: this.#slots };
   }
 
   /** Resolves when every shard has a leader. */

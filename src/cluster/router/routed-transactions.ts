@@ -2,19 +2,24 @@
 
 import {
   type Attempt,
+  type AttemptCommit,
   defaultBudget,
   localAttempts,
   readingWork,
+  type ShardLeaders,
   type TransactionOperation,
   TransactionRunner,
   type TransactionShards,
   type Transactions,
   versionedAttempts,
 } from '../../protocols/transaction/index.js';
+import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 import type { WriteOperation } from '../../store/writes/index.js';
+import { coordinateAt } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
+import type { NodeCommitDeps } from './one-round-commit.js';
 import { type RemoteAttemptsDeps, routedLeaders } from './remote-attempts.js';
 
 interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'timers' | 'keepAlive'> {
@@ -22,11 +27,11 @@ interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'time
   readonly conflicted?: () => void;
 }
 
-export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
+export function routedTransactions(deps: RoutedTransactionsDeps): TransactionRunner {
   const { form, timers, keepAlive, conflicted, keyShards, routeTo, shardOf } = deps;
   const runner = { timers, keepAlive, conflicted };
   if (form !== 'embedded') {
-    const attempts = versionedAttempts(routedLeaders(deps), false);
+    const attempts = versionedAttempts(routedLeaders(deps));
     return new TransactionRunner({ ...runner, attempts });
   }
   const shards: TransactionShards = {
@@ -44,6 +49,17 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
     },
   };
   return new TransactionRunner({ ...runner, attempts: localAttempts(shards) });
+}
+
+/** The leaders of an embedded cluster, for a command or a script in another process. */
+export function embeddedLeaders(deps: RemoteAttemptsDeps & NodeCommitDeps): ShardLeaders {
+  const commit = async (transaction: AttemptCommit): Promise<void> => {
+    const { leader, commits } = deps.routeTo(must(transaction.parts[0], 'it has a part').shard);
+    const named = { ...transaction, name: await commits.newName(0) };
+    const failure = await leader.callToEnd(async (home) => coordinateAt(home, named, deps));
+    if (failure !== null) throw failure;
+  };
+  return { ...routedLeaders(deps), commit };
 }
 
 /** A batch over several shards is a transaction that reads nothing. */

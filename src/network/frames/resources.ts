@@ -22,7 +22,7 @@ export class Resources {
     }
     resource.close();
     if (isTaken) throw new ThemisError('THEMIS_MESSAGE_INVALID', `Number ${number} is in use.`);
-    const message = `${this.#open.size} iterators, streams and transactions are open; close some.`;
+    const message = `${this.#open.size} iterators, snapshots and streams are open; close some.`;
     throw new ThemisError('THEMIS_OVERLOADED', message);
   }
 

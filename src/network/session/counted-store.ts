@@ -21,7 +21,6 @@ export type ServedStore = Pick<
   | 'delete'
   | 'write'
   | 'clear'
-  | 'transactions'
   | 'acquireSnapshot'
   | 'releaseSnapshot'
   | 'changes'
@@ -31,7 +30,7 @@ export type ServedStore = Pick<
 >;
 
 export function countedStore(store: PublicStore): ServedStore {
-  const { calls = unmeasured, transactions, space, blobs } = store;
+  const { calls = unmeasured, space, blobs } = store;
   const timed = <T>(kind: KindNumber, call: () => Promise<T>, keys?: readonly Uint8Array[]) => {
     return calls.end(kind, calls.begin(kind), call(), keys);
   };
@@ -68,10 +67,6 @@ export function countedStore(store: PublicStore): ServedStore {
       return calls.end(kinds.write, beganMs, store.write(operations), sampled);
     },
     clear: (...taken) => calls.count(kinds.write, store.clear(...taken)),
-    transactions: {
-      run: (work, budget) => timed(kinds.transaction, () => transactions.run(work, budget)),
-      close: () => transactions.close(),
-    },
     acquireSnapshot: () => store.acquireSnapshot(),
     releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
     changes: (range) => store.changes(range),

@@ -26,7 +26,6 @@ export class RemoteCursor implements StoreCursor {
   readonly opened: Promise<void>;
   readonly #caller: Caller;
   readonly #number: number;
-  readonly #readsAhead: boolean;
   readonly #release: () => void;
   #target: Uint8Array | null = null;
   /** Entries that were received and not yet returned. */
@@ -38,8 +37,7 @@ export class RemoteCursor implements StoreCursor {
   #isCounted = false;
 
   /** `opened` is the call that opens the cursor under this number. */
-  constructor(caller: Caller, number: number, opened: Promise<void>, readsAhead = true) {
-    this.#readsAhead = readsAhead;
+  constructor(caller: Caller, number: number, opened: Promise<void>) {
     this.#caller = caller;
     this.#number = number;
     this.opened = opened;
@@ -57,7 +55,7 @@ export class RemoteCursor implements StoreCursor {
     if (this.#entries.length === 0) {
       const page = this.#ahead ?? this.#ask(count);
       const isFirst = this.#ahead === null;
-      const isScan = this.#readsAhead && count >= scanEntriesMin;
+      const isScan = count >= scanEntriesMin;
       // The second page is requested with the first, so that a short scan takes one round trip.
       this.#ahead = isScan && isFirst ? this.#askAhead(count) : null;
       [, this.#entries] = await Promise.all([this.opened, page]);

@@ -1,17 +1,11 @@
-/** Reads, watches and transactions of one shard over one connection; group 0 is a whole store. */
+/** Reads and watches of one shard over one connection; group 0 is a whole store. */
 
-import {
-  type LeaderTransaction,
-  type ProtocolName,
-  RemoteTransactions,
-  type TransactionBudget,
-} from '../../protocols/transaction/index.js';
-import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
 import type { KeyTotals, ReadPoint, StoreSpace, ValueStat } from '../../store/contract/index.js';
 import type { ChangeFeed, ChangeFollower } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
-import { atShard, closeResource, keepResource } from './calls/binding.js';
+import { closeResource, keepResource } from './calls/binding.js';
 import { point } from './calls/codecs.js';
 import { methods } from './calls/table.js';
 import { RemoteCursor } from './remote-cursor.js';
@@ -27,15 +21,11 @@ export class RemoteReads {
   readonly caller: Caller;
   readonly #group: number;
   readonly space: StoreSpace;
-  readonly transactions: RemoteTransactions;
 
   constructor(caller: Caller, group: number) {
     this.caller = caller;
     this.#group = group;
     this.space = remoteSpace(caller, group);
-    this.transactions = new RemoteTransactions((budget, protocol) => {
-      return sessionTransaction(caller, group, budget, protocol);
-    });
   }
 
   async get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined> {
@@ -102,36 +92,6 @@ function remoteSpace(caller: Caller, group: number): StoreSpace {
       const request = { kind: 'totals', start: none, end: none } as const;
       return (await caller.call(methods.space, group, request)) as KeyTotals;
     },
-  };
-}
-
-/** The calls of one transaction to the leader of a shard; served-transaction.ts answers them. */
-export function sessionTransaction(
-  caller: Caller,
-  group: number,
-  budget: TransactionBudget,
-  protocol: ProtocolName,
-): LeaderTransaction {
-  const number = caller.newResource();
-  const outcome = caller.call(methods.transaction, group, number, budget, protocol);
-  const explain = async (error: unknown): Promise<never> => {
-    // The leader has ended the transaction, or never began it: `outcome` has the reason.
-    if (isThemisError(error, 'THEMIS_MESSAGE_INVALID')) await outcome;
-    throw error;
-  };
-  const at = atShard((work) => work(caller).catch(explain), number);
-  return {
-    outcome,
-    getMany: at(methods.readInTransaction),
-    versionOf: at(methods.versionInTransaction),
-    iterate: async (attempt, range) => {
-      const cursor = caller.newResource();
-      await at(methods.cursorInTransaction)(attempt, cursor, range);
-      // No read-ahead: the leader would track those entries as read.
-      return new RemoteCursor(caller, cursor, Promise.resolve(), false);
-    },
-    end: at(methods.endAttempt),
-    endForVersion: at(methods.endAttemptForVersion),
   };
 }
 

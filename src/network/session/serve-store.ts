@@ -25,7 +25,7 @@ import { methods } from './calls/table.js';
 import { removeCaller } from './command-callers.js';
 import { countedStore, type ServedStore } from './counted-store.js';
 import { ServedCalls, type ServedShard } from './served-calls.js';
-import { ServedTransaction } from './served-transaction.js';
+import { leaderHandlers } from './served-leaders.js';
 import { ArrivingValue, ServedValue } from './served-values.js';
 import { type QuestionName, questions, type SharedOwner } from './store-questions.js';
 
@@ -61,7 +61,7 @@ export function serveStore(
   const handlers: Handlers = {
     ...calls.handlers(),
     ...storeHandlers(served, calls),
-    ...transactionHandlers(served, calls),
+    ...(store.servedLeaders && leaderHandlers(store.servedLeaders, calls)),
     ...valueHandlers(served, calls),
     ...handlersOf({
       commandAtOwner: (command) => runCommand(store, command, owner && store.calls),
@@ -150,37 +150,6 @@ function storeHandlers(store: ServedStore, calls: ServedCalls): Handlers {
       nextProgress: (number) => resources.get(number, RepairProgressFeed).next(),
     }),
   };
-}
-
-function transactionHandlers({ transactions }: ServedStore, calls: ServedCalls): Handlers {
-  const { resources } = calls;
-  const transactionAt = (number: number) => resources.get(number, ServedTransaction);
-  return handlersOf({
-    transaction: (_, number, budget, protocol) => {
-      const served = resources.add(number, new ServedTransaction(transactions, budget, protocol));
-      return served.outcome.finally(() => resources.close(number));
-    },
-    readInTransaction: async (number, attempt, keys, keysOnly) => {
-      const running = await transactionAt(number).attempt(attempt);
-      const values = await running.getMany(keys, keysOnly);
-      return { values, expiries: keys.map((key) => running.expiryOf(key) ?? 0) };
-    },
-    versionInTransaction: async (number, attempt, key) => {
-      return (await transactionAt(number).attempt(attempt)).versionOf(key);
-    },
-    cursorInTransaction: async (number, attempt, cursor, range) => {
-      const running = await transactionAt(number).attempt(attempt);
-      calls.addCursor(cursor, running.iterate(range), range, calls.holder('transaction'));
-    },
-    endAttempt: (number, attempt, operations) => transactionAt(number).end(attempt, operations),
-    endAttemptForVersion: async (number, attempt, operations) => {
-      let version = 0;
-      const isAgain = await transactionAt(number).end(attempt, operations, (proposed) => {
-        version = proposed;
-      });
-      return isAgain ? null : version;
-    },
-  });
 }
 
 function valueHandlers(store: ServedStore, calls: ServedCalls): Handlers {

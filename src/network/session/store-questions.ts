@@ -22,6 +22,8 @@ export interface Greeting {
   readonly ageMs: number;
   /** See StoreWatches. */
   readonly storeId: string | null;
+  /** The encoded slot map of a store with replicas, in Base64. */
+  readonly slots?: string | undefined;
   /** Absent unless the store was opened with `shared`. `version` is committed. */
   readonly sharing?: Sharing & { readonly version: number };
 }
@@ -61,7 +63,9 @@ export const questions = {
   ): Promise<Greeting> => {
     const { storeId } = store.watches;
     const own = { version: packageVersion(), featureLevel, process: process.pid, storeId };
-    if (owner === undefined) return { ...own, ...greetCaller(port) };
+    const map = store.servedLeaders?.slots?.encode();
+    const slots = map && Buffer.from(map).toString('base64');
+    if (owner === undefined) return { ...own, slots, ...greetCaller(port) };
     // Such a handle would become the owner sooner or later, and then fail those of this release.
     if (level < featureLevel) {
       const message = `Process ${process.pid} shares the store with a later Themis. Upgrade this program.`;

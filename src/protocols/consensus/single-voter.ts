@@ -3,7 +3,9 @@
  * is the one acceptor's own disk (Lamport, Paxos Made Simple, section 2.2 with n = 1).
  */
 import { assert } from '../../runtime/base/index.js';
-import type { ReplicatedLog } from './replicated-log.js';
+import { limits } from '../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import type { ReplicatedLog, WriteNumber } from './replicated-log.js';
 
 /**
  * The storage that consensus consumes: an append-only log of records in shared memory, durable in
@@ -17,8 +19,12 @@ export interface LogStorage {
    * A payload that only deletes (`isDelete`) is also taken on a disk that has no space for others.
    */
   reserve(payloadBytes: number, isDelete?: boolean): number;
-  /** Appends the reserved record. Indexes of a stream are contiguous. */
-  append(stream: number, index: number, ballot: number, payloadBytes: number): void;
+  /**
+   * Appends the reserved record. Indexes of a stream are contiguous. With `canWait` it may stay
+   * unwritten until `flush`, or until an append without it.
+   */
+  append(stream: number, index: number, ballot: number, bytes: number, canWait?: boolean): void;
+  flush(): void;
   /** Frees room up to a position that `durable` reported, once its records were applied. */
   release(position: number): void;
   listener: LogStorageListener;
@@ -31,6 +37,7 @@ interface LogStorageListener {
 
 interface SingleVoterDeps {
   readonly storage: LogStorage;
+  readonly timers: Pick<Timers, 'after'>;
   /** The logical log that this group writes. */
   readonly stream: number;
   /** The ballot of this run; higher than any in the log. */
@@ -50,10 +57,14 @@ export class SingleVoter implements ReplicatedLog {
   readonly ballot: number;
   #proposed: number;
   #committed: number;
+  readonly #timers: SingleVoterDeps['timers'];
+  /** Runs while commands wait for later ones. */
+  #flushTimer: TimerHandle | null = null;
 
   constructor(deps: SingleVoterDeps) {
     this.memory = deps.storage.memory;
     this.#storage = deps.storage;
+    this.#timers = deps.timers;
     this.#stream = deps.stream;
     this.ballot = deps.ballot;
     this.#proposed = deps.lastIndex;
@@ -81,10 +92,19 @@ export class SingleVoter implements ReplicatedLog {
     return this.#storage.reserve(commandBytes, isDelete);
   }
 
-  propose(commandBytes: number): number {
+  propose(commandBytes: number, _number?: WriteNumber, canWait = false): number {
     this.#proposed++;
-    this.#storage.append(this.#stream, this.#proposed, this.ballot, commandBytes);
+    this.#storage.append(this.#stream, this.#proposed, this.ballot, commandBytes, canWait);
+    if (canWait) this.#flushTimer ??= this.#timers.after(limits.syncWaitMs, () => this.hurry());
+    else this.hurry();
     return this.#proposed;
+  }
+
+  hurry(): void {
+    if (this.#flushTimer === null) return;
+    this.#flushTimer.cancel();
+    this.#flushTimer = null;
+    this.#storage.flush();
   }
 
   release(position: number): void {

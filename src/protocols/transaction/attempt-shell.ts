@@ -1,13 +1,14 @@
 /**
  * The part of an attempt that does not depend on where its reads are tracked: its state, write set,
- * cursors and expiries. Subclasses read and commit: at leaders in this process, at leaders behind
- * connections, or through the process that has the store open.
+ * cursors and expiries. Subclasses read and commit: at leaders in this process, or at leaders
+ * behind connections.
  *
  * Invariants: the state only advances, from open over committing to ended; after a conflict every
  * call fails, so the callback never sees two versions; an ended attempt has no open cursor.
  */
 
 import { assert, groupBy, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
 import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
@@ -55,6 +56,9 @@ export interface Deadlines {
 
 export const noDeadlines: Deadlines = { beforeMs: undefined, held: new Map() };
 
+/** Overhead of tracking a key or range that was read, in bytes. */
+const trackedReadBytes = 96;
+
 export abstract class AttemptShell implements Attempt {
   /** A read consults them only within its call. */
   protected writes = new WriteSet();
@@ -64,6 +68,7 @@ export abstract class AttemptShell implements Attempt {
   firstExpiryMs = Number.POSITIVE_INFINITY;
   #state: AttemptState = { kind: 'open' };
   #conflict: ThemisError | null = null;
+  #readBytes = 0;
   #cursors: Set<StoreCursor> | null = null;
   /** The ranges of the cursors that have not reached their end, with the spans that each has read. */
   #partlyRead: Map<KeySpan, KeySpan[]> | null = null;
@@ -206,6 +211,14 @@ export abstract class AttemptShell implements Attempt {
     this.#cursors ??= new Set();
     this.#cursors.add(cursor);
     return cursor;
+  }
+
+  /** Counts a key or range that was read. Throws THEMIS_BATCH_TOO_LARGE. */
+  protected addRead(bytes: number): void {
+    this.#readBytes += bytes + trackedReadBytes;
+    if (this.#readBytes <= limits.transactionBytesMax) return;
+    const message = 'The transaction reads too many keys; read them at a snapshot, or split it.';
+    throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
   }
 
   protected notePartlyRead(whole: KeySpan, read: KeySpan[]): void {

@@ -5,6 +5,7 @@ import type { AttemptDeps, AttemptShell } from './attempt-shell.js';
 import { nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
 import type { Attempt } from './transactions.js';
+import type { TurnQueues } from './turn-queues.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** The runner's view of an attempt. */
@@ -35,8 +36,10 @@ export interface LeaderTurn {
 
 export interface Attempts {
   begin(deps: AttemptDeps): RunningAttempt;
-  /** Whether a turn may block all writes of a shard. False for remote clients. */
+  /** Whether a turn may block all writes of a shard. False for the clients of nodes. */
   readonly mayLockShards: boolean;
+  /** Replaces the runner's own queues. The owner then also holds up commits without a turn. */
+  readonly ownerQueues?: Pick<TurnQueues, 'take'>;
   /** Reserves the keys at the shard's leader. Null if no leader can grant that now. */
   takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
 }

@@ -30,19 +30,13 @@
  */
 
 export {
-  type AttemptDeps,
-  AttemptShell,
   type Deadlines,
   endedError,
   writeConflict,
 } from './attempt-shell.js';
 export {
   type Attempts,
-  noSingleVersion,
-  type RunningAttempt,
   versionLost,
-  writesByShard,
-  writtenKeys,
 } from './attempts.js';
 export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.js';
 export {
@@ -117,11 +111,12 @@ export type {
 export { trackedRead } from './remote-reads.js';
 export type { AttemptCommit, PinnedShard, RemoteShards, ShardLeaders } from './remote-shards.js';
 export {
-  type LeaderTransaction,
-  RemoteTransactions,
-  type TrackedValues,
-} from './remote-transactions.js';
-export { lockedKeysOf, unchangedCheck, whileUnchanged } from './remote-validation.js';
+  commitOnePart,
+  lockedKeysOf,
+  unchangedCheck,
+  whileUnchanged,
+  withDeadlines,
+} from './remote-validation.js';
 export { ResultGroups } from './result-groups.js';
 export { localAttempts } from './transaction-attempt.js';
 export { TransactionPermits } from './transaction-permits.js';
@@ -136,6 +131,8 @@ export {
   type TransactionBudget,
   type Transactions,
   type TransactionWork,
+  withCommit,
 } from './transactions.js';
+export type { TurnQueues } from './turn-queues.js';
 export { versionedAttempts } from './versioned-attempt.js';
 export type { TransactionOperation } from './write-set.js';

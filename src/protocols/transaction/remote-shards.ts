@@ -25,6 +25,10 @@ export interface AttemptCommit {
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
   /** Replaces the `expiresMs` of the parts if a turn holds up expiries. */
   readonly deadlines?: Deadlines;
+  /** The attempt has a local turn. Only the owner of a folder gets this. */
+  readonly hasTurn?: boolean;
+  /** At the leader of a commit of one part: see WriteCheck. */
+  readonly canWait?: boolean;
 }
 
 /** A version of a shard that has all writes that were committed before the call of `pin`. */

@@ -9,14 +9,18 @@
  *
  * Every check throws THEMIS_TRANSACTION_CONFLICT, so that the transaction runs again.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { must, ThemisError } from '../../runtime/base/index.js';
 import { expiredBy } from '../../storage/state/index.js';
+import { commitProtocols } from './commit-protocol.js';
 import type { LockedKeys } from './common/key-locks.js';
 import { nameOf, rangeOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
+import type { WriteCheck } from './common/write-check.js';
 import { unwritten } from './local-part.js';
 import type { ShardPart, VersionedReads } from './participant/shard-commits.js';
+import type { AttemptCommit } from './remote-shards.js';
 import type { TransactionShard } from './transaction-shard.js';
+import type { TransactionOperation } from './write-set.js';
 
 /** The locks that a part needs: a key that it writes needs no shared lock. */
 export function lockedKeysOf({ reads, operations, ticket, graceMs }: ShardPart): LockedKeys {
@@ -74,6 +78,40 @@ export async function whileUnchanged(
   } finally {
     recentWrites.end(reader);
   }
+}
+
+/** Limits the `expiresMs` of the parts to the values whose expiries are not held up. */
+export function withDeadlines<Commit extends AttemptCommit>(transaction: Commit): Commit {
+  const { deadlines, protocol } = transaction;
+  // Only serializable protocols call `outlast`.
+  if (deadlines === undefined || commitProtocols[protocol].isolation !== 'serializable') {
+    return transaction;
+  }
+  const parts = transaction.parts.map((part) => {
+    return { ...part, reads: { ...part.reads, expiresMs: deadlines.beforeMs } };
+  });
+  return { ...transaction, parts };
+}
+
+type NumberedWrite = (
+  check: WriteCheck,
+  propose: (check: WriteCheck) => Promise<void>,
+) => Promise<void>;
+
+/** Validates and writes a commit within one shard. `write` may add its number to the check. */
+export function commitOnePart(
+  shard: TransactionShard,
+  { parts, deadlines, onVersion, canWait = false }: AttemptCommit,
+  write: NumberedWrite = (check, propose) => propose(check),
+): Promise<void> {
+  const { shard: number, reads, operations, ticket } = must(parts[0], 'a commit has a part');
+  const held = deadlines?.held.get(number);
+  return whileUnchanged(shard, reads, (check) => {
+    const options = { check, ticket: ticket ?? undefined, expiresMs: reads.expiresMs, held };
+    return write({ ...options, onVersion, canWait }, (numbered) => {
+      return shard.writeChecked(operations as readonly TransactionOperation[], numbered);
+    });
+  });
 }
 
 async function checkStoredVersions(shard: TransactionShard, reads: VersionedReads): Promise<void> {

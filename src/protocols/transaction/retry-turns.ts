@@ -7,9 +7,11 @@
  *
  *   attempt   turn                               blocks
  *   1         none
- *   from 2    local: in this runner              the other transactions of this store or client
+ *   from 2    local: in one process's queues     the other transactions of this store or client
  *   from 6    also at the leaders of its keys    plain writes and other processes, too
- *   from 11   on whole shards, if embedded       all writes: each attempt may touch other keys
+ *   from 11   on whole shards, except at nodes   all writes: each attempt may touch other keys
+ *
+ * All processes on one folder take their local turns in the queues of its owner.
  *
  * Two kinds of transaction would conflict in every attempt, and go to the leaders sooner:
  *
@@ -18,15 +20,16 @@
  * - In a range of short-lived values, a value expires during each attempt. Two attempts show that.
  *   The third takes a turn that delays the expiries in its ranges (participant/leader-turns.ts).
  */
-import { assert, Deferred } from '../../runtime/base/index.js';
+import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { AttemptDeps } from './attempt-shell.js';
 import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
-import { joined, type KeySpan, nameOf } from './common/key-span.js';
+import { joined, type KeySpan } from './common/key-span.js';
 import { withOrderKeys } from './common/ordered-keys.js';
 import type { Reads } from './common/recent-writes.js';
 import type { TransactionPermits } from './transaction-permits.js';
+import { TurnQueues } from './turn-queues.js';
 
 /** The local turn of one attempt, together with its turns at the leaders. */
 export interface Turn extends Pick<AttemptDeps, 'shardsBefore' | 'tickets' | 'heldRanges'> {
@@ -83,8 +86,7 @@ export class Retry {
 
 /**
  * Invariants:
- * - Turns cannot deadlock: a local turn joins the queues of all its keys at once, and the leaders
- *   are asked in ascending order of their shards.
+ * - Turns cannot deadlock: the leaders are asked in ascending order of their shards.
  * - A turn ends after `transactionTurnMs` at the latest.
  * - A transaction has no permit while it waits for a local turn.
  */
@@ -92,26 +94,19 @@ export class RetryTurns {
   readonly #attempts: Attempts;
   readonly #timers: Timers;
   readonly #permits: TransactionPermits;
-  /** The tail of each key's queue of local turns. It resolves when that turn ends. */
-  readonly #tails = new Map<string, Promise<void>>();
+  readonly queues: TurnQueues;
 
   constructor(attempts: Attempts, timers: Timers, permits: TransactionPermits) {
     this.#attempts = attempts;
     this.#timers = timers;
     this.#permits = permits;
-  }
-
-  get isEmpty(): boolean {
-    return this.#tails.size === 0;
-  }
-
-  hasTurnOn(operations: readonly { readonly key: Uint8Array }[]): boolean {
-    return !this.isEmpty && operations.some(({ key }) => this.#tails.has(nameOf(key)));
+    this.queues = new TurnQueues(timers);
   }
 
   /** Resolves when a first attempt may commit without disturbing a turn; null if it may at once. */
   whenFree(attempt: RunningAttempt): Promise<unknown> | null {
-    const earlier = this.isEmpty ? null : this.#whenEnded(namesIn(turnKeysOf(attempt)));
+    const { queues } = this;
+    const earlier = queues.isEmpty ? null : queues.whenEnded(namesIn(turnKeysOf(attempt)));
     return earlier === null ? null : this.#permits.releaseDuring(earlier);
   }
 
@@ -122,7 +117,8 @@ export class RetryTurns {
     const touched = turnKeysOf(previous);
     const ascending = [...touched].sort(([a], [b]) => a - b);
     const shardsBefore = ascending.map(([shard]) => shard);
-    const leave = await this.#permits.releaseDuring(this.#takeLocal(namesIn(touched)));
+    const queues = this.#attempts.ownerQueues ?? this.queues;
+    const leave = await this.#permits.releaseDuring(queues.take(namesIn(touched)));
 
     // As values expire, any scan with a limit advances in its range, like a consumer's.
     const ranges = isExpiring ? previous.partlyReadRanges() : previous.consumedRanges();
@@ -141,32 +137,6 @@ export class RetryTurns {
       wanted.set(shard, locksShards ? allKeys : withRanges(own, ranges, heldRanges.get(shard)));
     }
     return this.#takeAtLeaders(wanted, local, retry);
-  }
-
-  /** Resolves after the earlier local turns on these keys, with the function that ends this one. */
-  async #takeLocal(names: readonly string[]): Promise<() => void> {
-    const earlier = this.#whenEnded(names);
-    const { promise: ended, resolve: end } = new Deferred();
-    for (const name of names) this.#tails.set(name, ended);
-    void ended.then(() => {
-      for (const name of names) if (this.#tails.get(name) === ended) this.#tails.delete(name);
-    });
-    await earlier;
-    const timer = this.#timers.after(limits.transactionTurnMs, end);
-    return () => {
-      timer.cancel();
-      end();
-    };
-  }
-
-  /** Resolves when the current local turns on these keys have ended; null if there are none. */
-  #whenEnded(names: readonly string[]): Promise<unknown> | null {
-    const tails: Promise<void>[] = [];
-    for (const name of names) {
-      const tail = this.#tails.get(name);
-      if (tail !== undefined) tails.push(tail);
-    }
-    return tails.length === 0 ? null : Promise.all(tails);
   }
 
   /** Extends a local turn to the leaders. A failure ends the local turn, too. */

@@ -14,9 +14,8 @@ import {
   isThemisError,
   type KeyRange,
   must,
-  ThemisError,
+  type ThemisError,
 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import {
   type EntryVisitor,
@@ -45,16 +44,12 @@ import { ShardReads } from './shard-reads.js';
 import type { TransactionShard, TransactionShards } from './transaction-shard.js';
 import type { TransactionOperation } from './write-set.js';
 
-/** Overhead of tracking a key or range that was read, in bytes. */
-const trackedReadBytes = 96;
-
 /** The shard number in a store with one shard. */
 const onlyShard = 0;
 
 export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   readonly #shards: TransactionShards;
   readonly #deps: AttemptDeps;
-  #readBytes = 0;
   #deadlines = noDeadlines;
   #onVersion: OnVersion | undefined;
   /** Values count as expired by this time: when the callback last began to read a shard. */
@@ -152,7 +147,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       },
       track: (span) => {
         for (const { spans } of begun) spans.push(span);
-        this.#addRead(span.low.length + (span.high?.length ?? 0));
+        this.addRead(span.low.length + (span.high?.length ?? 0));
       },
       check: (span) => {
         for (const reads of begun) this.#checkUnchanged(reads, { keys: [], spans: [span] });
@@ -174,7 +169,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     for (const name of reads.keys) this.#track(begun, name);
     const [span] = reads.spans;
     begun.spans.push(span);
-    this.#addRead(span.low.length + (span.high?.length ?? 0));
+    this.addRead(span.low.length + (span.high?.length ?? 0));
     if (reads.isAtLimit) this.notePartlyRead(reads.whole, [span]);
     return result;
   }
@@ -362,14 +357,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
 
   #track({ keys }: ShardReads, name: string): void {
     keys.push(name);
-    this.#addRead(name.length);
-  }
-
-  #addRead(bytes: number): void {
-    this.#readBytes += bytes + trackedReadBytes;
-    if (this.#readBytes <= limits.transactionBytesMax) return;
-    const message = 'The transaction reads too many keys; read them at a snapshot, or split it.';
-    throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
+    this.addRead(name.length);
   }
 
   #begunAt(number: number): ShardReads | undefined {

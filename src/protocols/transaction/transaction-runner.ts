@@ -22,6 +22,7 @@ import { noTurn, Retry, RetryTurns, type Turn } from './retry-turns.js';
 import { RunningCallbacks } from './running-callbacks.js';
 import { TransactionPermits } from './transaction-permits.js';
 import type { LeanWork, TransactionBudget, Transactions, TransactionWork } from './transactions.js';
+import type { TurnQueues } from './turn-queues.js';
 
 export interface TransactionRunnerDeps {
   readonly attempts: Attempts;
@@ -61,9 +62,9 @@ export class TransactionRunner implements Transactions {
       });
   }
 
-  /** Whether a retry has a turn on one of these keys, which other commits must respect. */
-  hasTurnOn(operations: readonly { readonly key: Uint8Array }[]): boolean {
-    return this.#turns.hasTurnOn(operations);
+  /** The turns of retries, which other commits must respect. */
+  get queues(): TurnQueues {
+    return this.#turns.queues;
   }
 
   run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
@@ -120,11 +121,10 @@ export class TransactionRunner implements Transactions {
   }
 
   /** Aborts the running attempts, except those whose commit is already proposed. */
-  close(): void {
-    const message = 'The database was closed during the transaction; nothing was written.';
+  close(error = closedMeanwhile()): void {
     this.#lean?.upgradeAll();
-    this.#closed = new ThemisError('THEMIS_CLOSED', message);
-    this.#callbacks.interrupt(this.#closed);
+    this.#closed = error;
+    this.#callbacks.interrupt(error);
   }
 
   get #isFull(): boolean {
@@ -177,6 +177,11 @@ export class TransactionRunner implements Transactions {
 
 function protocolOf({ protocol = defaultProtocol }: TransactionWork<unknown>): CommitProtocol {
   return commitProtocols[protocol];
+}
+
+function closedMeanwhile(): ThemisError {
+  const message = 'The database was closed during the transaction; nothing was written.';
+  return new ThemisError('THEMIS_CLOSED', message);
 }
 
 function overloaded(unfinished: number): ThemisError {

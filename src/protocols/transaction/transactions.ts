@@ -42,6 +42,27 @@ export interface Attempt {
   commit(operations: readonly TransactionOperation[], onVersion?: OnVersion): Promise<void>;
 }
 
+/** The attempt with another `commit`, to be passed to the `commit` of its work. */
+export function withCommit(attempt: Attempt, commit: Attempt['commit']): Attempt {
+  return {
+    get isOpen() {
+      return attempt.isOpen;
+    },
+    get operations() {
+      return attempt.operations;
+    },
+    get: (key) => attempt.get(key),
+    getMany: (...read) => attempt.getMany(...read),
+    versionOf: (key) => attempt.versionOf(key),
+    expiryOf: (key) => attempt.expiryOf(key),
+    iterate: (range) => attempt.iterate(range),
+    withoutWrites: (read) => attempt.withoutWrites(read),
+    runAgain: () => attempt.runAgain(),
+    write: (operations) => attempt.write(operations),
+    commit,
+  };
+}
+
 export interface TransactionBudget {
   /** Time limit of each attempt, excluding the wait for a turn. */
   readonly timeoutMs: number;

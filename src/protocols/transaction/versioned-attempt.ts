@@ -70,10 +70,10 @@ const versionsAtOnce = 128;
 const nothingRead = { keys: [], ranges: [], tracked: null } as const;
 
 /** Attempts at leaders in other processes. */
-export function versionedAttempts(shards: RemoteShards, mayLockShards: boolean): Attempts {
+export function versionedAttempts(shards: RemoteShards): Attempts {
   return {
     begin: (deps) => new VersionedAttempt(shards, deps),
-    mayLockShards,
+    mayLockShards: false,
     takeTurn: (shard, keys) => shards.takeTurn(shard, keys),
   };
 }
@@ -155,6 +155,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
       open: () => this.#conflictIfNodeLost(this.#openCursor(shards, range)),
       track: (span) => {
         for (const { spans } of readSets()) spans.push(span);
+        this.addRead(span.low.length + (span.high?.length ?? 0));
       },
       check: (span) => unchecked.push({ ...span }),
     });
@@ -184,7 +185,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     const written = writesByShard(operations, this.#shards);
     const shards = [...written.keys()].sort((a, b) => a - b);
     if (!this.#isSerializable) await this.#joinWrittenShards(shards);
-    const { tickets, protocol, proposed } = this.#deps;
+    const { tickets, protocol, proposed, hasTurn } = this.#deps;
     if (this.#isSerializable) {
       // Shards that were only read take part too, to validate their reads.
       for (const { number, isEmpty } of this.#readSets.values()) {
@@ -199,7 +200,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
       const reads = withDeadline(this.#readsToValidate(shard, own), expiresMs);
       return { shard, reads, operations: own, ticket: tickets.get(shard) ?? null };
     });
-    const commit = { protocol: protocol.name, parts };
+    const commit = { protocol: protocol.name, parts, hasTurn };
     const transaction = onVersion ? withVersion(commit, onVersion) : commit;
     if (deadlines.held.size === 0) {
       await this.#conflictIfRefused(this.#shards.commit(transaction, proposed));
@@ -326,6 +327,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
       if (this.isOpen) this.#wallMs = Math.max(this.#wallMs, read.wallMs);
     }
     const names = keys.map(nameOf);
+    for (const { length } of names) this.addRead(length);
     if (!readSet.add(names, read)) throw writeConflict();
     for (const [at, name] of names.entries()) {
       const value = must(read.values[at], 'each key has an answer');

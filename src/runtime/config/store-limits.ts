@@ -54,6 +54,8 @@ export const watchCommitBytesMax = transactionBytesMax;
 export const unwatchedValueBytesMax = 64 * MiB;
 /** Longest time for which one attempt blocks others. */
 export const transactionTurnMs = 1_000;
+/** Longest wait of a commit for the next transactions on its key, whose sync it shares. */
+export const syncWaitMs = 10;
 /** Concurrent transactions of one store; further ones wait in order. */
 export const transactionsAtOnce = 1_024;
 /** Transactions that may wait; further ones are refused. */

@@ -239,8 +239,17 @@ export class Log {
     if (level >= (isDelete ? spaceLevels.blocked : spaceLevels.deletesOnly)) throw fullError();
   }
 
-  /** Appends the record whose payload was written at the reserved offset. */
-  append(stream: number, index: number, ballot: number, payloadBytes: number): void {
+  /**
+   * Appends the record whose payload was written at the reserved offset. With `canWait` it may stay
+   * unpublished until `flush`, or until an append without it.
+   */
+  append(
+    stream: number,
+    index: number,
+    ballot: number,
+    payloadBytes: number,
+    canWait = false,
+  ): void {
     const record = this.#record;
     record.length = payloadBytes;
     record.stream = stream;
@@ -254,6 +263,16 @@ export class Log {
     this.#inFlight.push(this.#ring.head, stream, index);
     this.#awaitsPoll = false;
     if (++this.#unpublished === publishRecords) this.#publishPart();
+    else if (canWait) return;
+    this.#publishSoon();
+  }
+
+  /** Publishes the records that wait. */
+  flush(): void {
+    if (this.#unpublished > 0 && !this.#ended) this.#publishSoon();
+  }
+
+  #publishSoon(): void {
     if (this.#publishing) return;
     this.#publishing = true;
     Atomics.store(this.#control, logWords.appending, 1);

@@ -279,6 +279,7 @@ async function serve(opening: StoreOpening, recovered: Recovered): Promise<Serve
 function createReplicatedLog(opening: StoreOpening, { log, report, lastIndex }: Recovered) {
   return new SingleVoter({
     storage: log,
+    timers: opening.backend.timers,
     stream: commandStream,
     ballot: report.ballot,
     lastIndex,

@@ -3,7 +3,7 @@
  * that a new member of PublicStore must be classified here.
  */
 
-import { type Attempt, unfinishedOver } from '../../protocols/transaction/index.js';
+import { type Attempt, unfinishedOver, withCommit } from '../../protocols/transaction/index.js';
 import { nodeTimers } from '../../runtime/io/index.js';
 import type { BlobSource, PublicStore } from '../contract/index.js';
 import { OrderedWrites } from '../writes/index.js';
@@ -41,6 +41,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
       },
       close: () => transactions.close(),
     },
+    servedLeaders: store.servedLeaders && { ...store.servedLeaders, commit: refuse },
     unfinished: {
       list: (options) => unfinished.list(options),
       get: (id) => unfinished.get(id),
@@ -82,23 +83,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
 
 /** Checks at `commit`, which may get operations that bypassed `write`, such as saga records. */
 function unchangingAttempt(attempt: Attempt): Attempt {
-  return {
-    get isOpen() {
-      return attempt.isOpen;
-    },
-    get operations() {
-      return attempt.operations;
-    },
-    get: (key) => attempt.get(key),
-    getMany: (...read) => attempt.getMany(...read),
-    versionOf: (key) => attempt.versionOf(key),
-    expiryOf: (key) => attempt.expiryOf(key),
-    iterate: (range) => attempt.iterate(range),
-    withoutWrites: (read) => attempt.withoutWrites(read),
-    runAgain: () => attempt.runAgain(),
-    write: (operations) => attempt.write(operations),
-    commit: (operations) => (operations.length === 0 ? attempt.commit(operations) : refuse()),
-  };
+  return withCommit(attempt, (all) => (all.length === 0 ? attempt.commit(all) : refuse()));
 }
 
 function unchangingBlobs(blobs: BlobSource): BlobSource {

@@ -4,7 +4,7 @@
  */
 import { headBytes, kinds } from '../../../src/network/frames/message.js';
 import { noGuard, ServedNode, serveStore } from '../../../src/network/session/index.js';
-import type { Attempt, OnVersion } from '../../../src/protocols/transaction/index.js';
+import type { AttemptCommit, OnVersion } from '../../../src/protocols/transaction/index.js';
 import { bufferOf, ThemisError } from '../../../src/runtime/base/index.js';
 import {
   type FramePort,
@@ -339,31 +339,21 @@ export function stubbedNode(recorder: Recorder): (port: FramePort) => void {
   return (port) => node.serve(port, noGuard);
 }
 
-interface StubbedWork {
-  run(attempt: never): Promise<void>;
-  commit(attempt: never): Promise<void>;
-}
-
-/** A whole store, whose transactions need two attempts. */
+/** A whole store. */
 export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
-  const stub: Attempt = recorder.stub('attempt', {
-    getMany: valuesOf,
-    expiryOf: (key: Buffer) => valueAt(key) && 5_000,
-    versionOf: gives(300),
-    iterate: () => cursor(recorder),
-    write: ignores,
-    commit: gives(),
+  const pinned = recorder.stub('pinned', { iterate: () => cursor(recorder), release: ignores });
+  const turn = recorder.stub('turn', { ticket: 6, leave: ignores });
+  const servedLeaders = recorder.stub('leaders', {
+    queues: recorder.stub('queues', {
+      isEmpty: true,
+      take: async () => ignores,
+      hasWaiterOn: () => true,
+    }),
+    confirmReads: gives(),
+    pin: async () => pinned,
+    takeTurn: async () => turn,
+    commit: async ({ onVersion }: AttemptCommit) => onVersion?.(300),
   });
-  const commit: Attempt['commit'] = (operations, onVersion) => {
-    onVersion?.(300);
-    return stub.commit(operations);
-  };
-  const attempt = { ...stub, commit } as never;
-  const run = async (work: StubbedWork): Promise<void> => {
-    await work.run(attempt).catch(ignores);
-    await work.run(attempt);
-    await work.commit(attempt);
-  };
   const repair = async (_: unknown, onChange: (job: object) => void) => {
     onChange({ state: 'running' });
     return { state: 'done' };
@@ -388,7 +378,7 @@ export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
     metrics: gives('up 1'),
     pins: pins(),
     arbitration: arbiter(recorder),
-    transactions: recorder.stub('transactions', { run }),
+    servedLeaders,
     blobs: recorder.stub('blobs', { inUse: true, devices: [], readStream: chunks, repair }),
   });
   return (port) => serveStore(store, port);

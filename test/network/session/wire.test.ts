@@ -19,7 +19,7 @@ import {
   RemoteStore,
 } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
-import { sessionTransaction } from '../../../src/network/session/remote-reads.js';
+import { shardsBehind, takeLocalTurn } from '../../../src/network/session/store-connection.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
 import {
@@ -299,12 +299,15 @@ const storeSteps: Steps = {
   metrics: () => store.metrics(),
   'lease of a store': () => store.arbitration.statusOf('job'),
   transaction: async () => {
-    const budget = { timeoutMs: 2_000, attemptsMax: 3 };
-    const leader = sessionTransaction(caller, 0, budget, 'percolator');
-    const read = [await leader.getMany(1, keys), await leader.versionOf(1, b('a'))];
-    const scanned = await scan(await leader.iterate(1, range));
-    const ends = [await leader.end(1, null), await leader.end(2, operations)];
-    return [read, scanned, ends, await leader.outcome];
+    const leaders = shardsBehind(caller);
+    const leave = await takeLocalTurn(caller, ['a']);
+    const turn = await leaders.takeTurn(0, { keys: ['a'], spans: [span] });
+    const scanned = await scan((await leaders.pin(0)).iterate(range, 5));
+    await leaders.confirmReads(0, tracked);
+    await leaders.commit({ protocol: 'percolator', parts: [{ ...part, shard: 0 }], hasTurn: true });
+    turn?.leave();
+    leave();
+    return [turn?.ticket, scanned];
   },
   'scan of keys': () => scan(store.iterate({ keysOnly: true })),
 };
@@ -346,9 +349,12 @@ const versionSteps: Steps = {
     answers.push(await coordinator.commit({ ...commit, name: 'b' }));
     return answers;
   },
-  'end an attempt for the version': async () => {
-    const leader = sessionTransaction(caller, 0, { timeoutMs: 2_000, attemptsMax: 3 }, 'two-phase');
-    return [await leader.endForVersion(1, operations), await leader.endForVersion(2, operations)];
+  'commit at the owner for the version': async () => {
+    const versions: number[] = [];
+    const onVersion = (version: number) => versions.push(version);
+    const parts = [{ ...part, shard: 0 }];
+    await shardsBehind(caller).commit({ protocol: 'two-phase', parts, onVersion });
+    return versions;
   },
 };
 

@@ -54,6 +54,7 @@ export interface ClusterStoreDeps {
 export class ClusterStore extends RoutedStore {
   readonly cluster: Cluster;
   readonly archive: ArchiveBinding;
+  readonly servedLeaders = this.serveEmbedded();
   readonly #deps: ClusterStoreDeps;
 
   constructor(deps: ClusterStoreDeps) {

@@ -162,9 +162,6 @@ export const spanEdit = argument(c.spanEdit, ({ added }) => {
 export const writeSession = argument(varint, (name) => named('writeSession', name));
 export const writeSessionOrNew = argument(varintOrNull, (name) => named('writeSession', name));
 export const operations = argument(c.operations, operationTargets);
-export const operationsOrAbort = argument(orNull(c.operations), (all) => {
-  return operationTargets(all ?? []);
-});
 export const operationsWithManifests = withManifests(
   argument(c.operationsWithManifests, operationTargets),
 );

@@ -268,7 +268,7 @@ export function readValues(body: BodyReader, count: number): (Buffer | undefined
 }
 
 /** The keys of a call that has one list among its arguments. */
-export function keysIn(asked: readonly unknown[]): readonly Uint8Array[] {
+function keysIn(asked: readonly unknown[]): readonly Uint8Array[] {
   return asked.find(Array.isArray) as readonly Uint8Array[];
 }
 

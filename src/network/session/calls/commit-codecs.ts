@@ -54,7 +54,7 @@ export const transactionName: Codec<string> = {
 const protocols: readonly ProtocolName[] = ['two-phase', 'percolator', 'three-phase'];
 
 /** A message that ends before this field has the default protocol. */
-export const protocol: Codec<ProtocolName> = {
+const protocol: Codec<ProtocolName> = {
   write: (body, name) => body.varint(protocols.indexOf(name)),
   read: (body) => {
     if (body.left === 0) return defaultProtocol;
@@ -76,8 +76,6 @@ const delay: Codec<number> = {
     return ms;
   },
 };
-
-export const budget = fields({ timeoutMs: delay, attemptsMax: varint });
 
 const keysAndSpans = { keys: listOf(keyName), spans: listOf(keySpan) };
 export const turnKeys = fields<Reads>(keysAndSpans);

@@ -54,7 +54,7 @@ import { commandAnswer, commandOutcome, commandSession, earlierAnswer } from './
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
 import { comparisonRequest } from './json-codecs.js';
-import { attemptValues, trackedRead } from './tracked-read-codecs.js';
+import { trackedRead } from './tracked-read-codecs.js';
 
 /**
  * The interfaces of a shard that rows bind to: ShardService, its ShardCommits and its SlotMoves.
@@ -147,10 +147,10 @@ const shard = a.number;
 const shards = plain(t.shardList);
 /** The caller's number for a cursor, stream, transaction or other resource at the other end. */
 const resource = a.number;
-const attempt = a.number;
 const version = a.number;
 const point = plain(c.point);
 const keysOnly = plain(c.keysOnly);
+const aFlag = plain(flag);
 const lastFlag = plain(c.trailingFlag);
 /** A value, a chunk or a frame. */
 const payload = plain(c.lastView);
@@ -205,17 +205,16 @@ export const methods = {
   }),
   origin: row(143, read.open, [shard], aNumberOrNull, { binds: 'shard.origin' }),
 
-  // Transactions of a whole store, whose attempts run at its process: see served-transaction.ts.
-  transaction: row(11, owner, [shard, resource, plain(t.budget), plain(t.protocol)], done),
-  readInTransaction: row(22, owner, [resource, attempt, keys, keysOnly], attemptValues),
-  versionInTransaction: row(23, owner, [resource, attempt, a.lastKey], aNumber),
-  cursorInTransaction: row(24, owner, [resource, attempt, resource, range], done),
-  /** Null aborts. The answer says whether another attempt runs. */
-  endAttempt: row(25, owner, [resource, attempt, a.operationsOrAbort], c.yesOrNo, {
-    isWrite: ([, , operations]) => Array.isArray(operations) && operations.length > 0,
-  }),
-  /** Commits like `endAttempt`. The answer is the version, or null if another attempt runs. */
-  endAttemptForVersion: row(162, owner, [resource, attempt, a.operations], aNumberOrNull, isWrite),
+  // Transactions of a whole store, beside `trackReads` and `checkTracked`: see ShardLeaders.
+  confirmTracked: row(110, owner, [shard, a.reads], done),
+  /** The last argument is the time by which values count as expired. */
+  openPinnedCursor: row(111, owner, [shard, resource, range, a.lastNumber], done),
+  /** `takeTurn` for as long as the resource is open. */
+  holdTurn: row(112, owner, [shard, resource, a.turnKeys], aNumberOrNull),
+  /** A local turn on the keys, for as long as the resource is open. */
+  holdLocalTurn: row(114, owner, [resource, a.turnKeys], done),
+  /** After `hasTurn`, whether to answer the version of the commit instead of 0. */
+  commitAtOwner: row(113, owner, [aFlag, aFlag, a.transactionCommit], aNumber, isWrite),
 
   // Leases. Every request is safe to repeat.
   lease: row(170, both.inside, [shard, a.leaseRequest], jsonAnswer<LeaseAnswer>()),

@@ -6,7 +6,6 @@
 import {
   keySpan,
   type TrackedRead,
-  type TrackedValues,
   type TrackRequest,
   type ValueRead,
 } from '../../../protocols/transaction/index.js';
@@ -20,7 +19,7 @@ import {
   varint,
 } from '../../../runtime/codec/index.js';
 import { answerOf } from '../../frames/index.js';
-import { keys, keysIn, keysOnly, readValues, trackedPoint, writeValues } from './codecs.js';
+import { keys, keysOnly, readValues, trackedPoint, writeValues } from './codecs.js';
 
 /** The version and expiry of each key, and then the values. */
 function writeValueReads(body: BodyWriter, all: readonly ValueRead[]): void {
@@ -82,16 +81,4 @@ export const trackedRead = answerOf<TrackedRead, TrackedRead>({
     ...trackedHead.read(body),
     values: readValueReads(body, (request as TrackRequest).keys),
   }),
-});
-
-/** The expiry of each key, and then the values. */
-export const attemptValues = answerOf<TrackedValues, TrackedValues>({
-  write: (body, { expiries, values }) => {
-    for (const expiresMs of expiries) body.varint(expiresMs);
-    writeValues(body, values);
-  },
-  read: (body, asked) => {
-    const expiries = keysIn(asked).map(() => body.varint());
-    return { expiries, values: readValues(body, expiries.length) };
-  },
 });

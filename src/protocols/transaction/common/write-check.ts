@@ -23,7 +23,7 @@ export interface WriteCheck {
   readonly ticket?: number | undefined;
   /** The write takes or releases locks, so it precedes all writes that may wait for them. */
   readonly isAhead?: boolean;
-  /** No caller waits for the write, so the log may keep it for its next round. */
+  /** The log may keep the write for a few milliseconds, to share the round or sync of later ones. */
   readonly canWait?: boolean;
   /** Assigns the sequence number that makes a retry exactly-once. Called right after `check`. */
   readonly number?: () => { readonly client: number; readonly sequence: number };

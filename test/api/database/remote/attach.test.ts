@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { attach, open, type Themis } from '../../../../src/api/database/index.js';
+import { attach, open, type Themis, type Transaction } from '../../../../src/api/database/index.js';
 import { declareCommand } from '../../../../src/network/session/index.js';
 import { codeOf } from '../../../../src/runtime/base/index.js';
 import { acquireFolderLock } from '../../../../src/store/core/index.js';
@@ -149,6 +149,41 @@ test('a transaction of a caller runs again when the owner writes what it has rea
     assert.is(await thrown.catch((error: unknown) => error), failed);
     assert.is(await owner.get('a'), 'conditional');
   });
+});
+
+test('transactions of a caller span the shards of a store with replicas', async () => {
+  const folder = temporaryFolder();
+  const owner = await open(folder, { ...small, replicas: 3, shards: 4 });
+  const caller = await attached(folder);
+  const keys = [...'abcdefgh'];
+  await owner.batch(keys.map((key) => ({ type: 'put', key, value: '100' })));
+  const patient = { timeoutMs: 600_000 };
+  const total = (values: string[]) => values.reduce((sum, value) => sum + Number(value), 0);
+  const work = (['two-phase', 'percolator', 'three-phase'] as const).flatMap((protocol) => {
+    return [owner, caller].map(async (db) => {
+      for (const [at, key] of keys.entries()) {
+        const to = keys[(at + 3) % keys.length] ?? '';
+        const transfer = (tx: Transaction) =>
+          Promise.all([tx.increment(key, -7), tx.increment(to, 7)]);
+        await db.transaction(transfer, { ...patient, protocol });
+        assert.is(total(await caller.transaction((tx) => tx.values().all(), patient)), 800);
+      }
+    });
+  });
+  try {
+    await Promise.all(work);
+    assert.equal(await owner.values().all(), Array(8).fill('100'));
+    const ifVersion = (await caller.getEntry('a'))?.version ?? 0;
+    const version = await caller.putVersioned('a', 'new', { ifVersion });
+    assert.is((await owner.getEntry('a'))?.version, version);
+    const large = 'large '.repeat(500_000);
+    await caller.transaction((tx) => tx.put('b', large), patient);
+    assert.is(await caller.transaction((tx) => tx.get('b'), patient), large);
+  } finally {
+    await Promise.allSettled(work);
+    await caller.close();
+    await owner.close();
+  }
 });
 
 test('a caller watches the commits of the owner, from its call on', async () => {
