@@ -3,9 +3,17 @@
  * rounds of the logs, so transactions on a busy counter would commit one at a time. The commands
  * with additions therefore share transactions: those that arrive during one form the next.
  *
+ * After a conflict, which shows that other clients write the same counters, the next groups take a
+ * turn on their counters at a leader. The clients' groups then queue instead of conflicting.
+ *
  * Invariant: a command gets no error that another command has caused.
  */
-import type { Transactions } from '../../protocols/transaction/index.js';
+import {
+  nameOf,
+  type Reads,
+  type Transactions,
+  writesByShard,
+} from '../../protocols/transaction/index.js';
 import { codeOf, Deferred, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Clock, type Timers, within } from '../../runtime/io/index.js';
@@ -21,13 +29,14 @@ import {
 
 interface WaitingCommand {
   readonly command: StoreCommand;
-  readonly steps: number;
+  readonly steps: readonly Step[];
   readonly bytes: number;
   readonly result: Deferred<CommandOutcome>;
 }
 
 export interface MergedCommandsDeps {
   readonly transactions: Transactions;
+  readonly shardOf: (key: Uint8Array) => number;
   readonly timers: Timers;
   /** The clock by which values expire. */
   readonly clock: Pick<Clock, 'wallMs'>;
@@ -36,10 +45,14 @@ export interface MergedCommandsDeps {
 /** Refusals of a commit that one of its commands may cause. */
 const ownRefusals = /_TOO_LARGE$|^THEMIS_(ABORTED|PERMISSION_DENIED)$/;
 
+/** Turns hide the other clients, so after so many groups one tries without a turn again. */
+const groupsWithTurns = 32;
+
 export class MergedCommands {
   readonly #deps: MergedCommandsDeps;
   readonly #waiting: WaitingCommand[] = [];
   #isDraining = false;
+  #turnsLeft = 0;
 
   constructor(deps: MergedCommandsDeps) {
     this.#deps = deps;
@@ -55,7 +68,7 @@ export class MergedCommands {
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
     const result = new Deferred<CommandOutcome>();
-    this.#waiting.push({ command, steps: steps.length, bytes: stepBytes(steps), result });
+    this.#waiting.push({ command, steps, bytes: stepBytes(steps), result });
     if (!this.#isDraining) void this.#drain();
     return result.promise;
   }
@@ -72,16 +85,28 @@ export class MergedCommands {
   #nextGroup(): WaitingCommand[] {
     let [steps, bytes] = [0, 0];
     const end = this.#waiting.findIndex((one, at) => {
-      steps += one.steps;
+      steps += one.steps.length;
       bytes += one.bytes;
       return at > 0 && (steps > limits.mergedStepsMax || bytes > limits.messagePartBytes);
     });
     return this.#waiting.splice(0, end < 0 ? this.#waiting.length : end);
   }
 
+  /** The counters of the lowest shard. A turn at each further one would cost a round trip. */
+  #busyKeys(group: readonly WaitingCommand[]): { shard: number; keys: Reads } | null {
+    if (this.#turnsLeft === 0) return null;
+    this.#turnsLeft--;
+    const counters = group.flatMap(({ steps }) => steps.filter(isAddition));
+    const byShard = writesByShard(counters, this.#deps);
+    const shard = Math.min(...byShard.keys());
+    const names = new Set(byShard.get(shard)?.map(({ key }) => nameOf(key)));
+    return { shard, keys: { keys: [...names], spans: [] } };
+  }
+
   async #commit(group: readonly WaitingCommand[]): Promise<void> {
     const { transactions, clock } = this.#deps;
     let isSent = false;
+    let attempts = 0;
     const watched: Transactions = {
       close: () => transactions.close(),
       run: (work, budget) => {
@@ -89,7 +114,12 @@ export class MergedCommands {
           isSent = true;
           return work.commit(attempt);
         };
-        return transactions.run({ ...work, commit }, budget);
+        const run: typeof work.run = (attempt) => {
+          if (attempts++ > 0) this.#turnsLeft = groupsWithTurns;
+          return work.run(attempt);
+        };
+        const busyKeys = () => this.#busyKeys(group);
+        return transactions.run({ ...work, run, commit, busyKeys }, budget);
       },
     };
     const commands = group.map(({ command }) => command);

@@ -478,7 +478,12 @@ export class RoutedStore implements DataStore {
   #createCommands(): Commands {
     const { timers, clock, expiryClock = clock } = this.#deps;
     const { transactions } = this;
-    const merged = new MergedCommands({ transactions, timers, clock: expiryClock });
+    const merged = new MergedCommands({
+      ...this.#shards,
+      transactions,
+      timers,
+      clock: expiryClock,
+    });
     return new CommandRunner({
       order: this.order,
       send: this.#sendSteps,

@@ -13,10 +13,11 @@
  *
  * All processes on one folder take their local turns in the queues of its owner.
  *
- * Two kinds of transaction would conflict in every attempt, and go to the leaders sooner:
+ * Three kinds of transaction would conflict in every attempt, and go to the leaders sooner:
  *
  * - Workers that consume the first key of a range touch another key each time. From attempt 2 they
  *   take a turn on the whole range.
+ * - Work with `busyKeys` takes its turns at the leaders, already for its first attempt.
  * - In a range of short-lived values, a value expires during each attempt. Two attempts show that.
  *   The third takes a turn that delays the expiries in its ranges (participant/leader-turns.ts).
  */
@@ -58,9 +59,11 @@ export class Retry {
   isExpiring = false;
   /** The number of the last attempt whose turn at a leader timed out. */
   timedOut: number | null = null;
+  readonly #hasBusyKeys: boolean;
   #firstExpiryMs: number;
 
-  constructor(first: RunningAttempt) {
+  constructor(first: RunningAttempt, hasBusyKeys: boolean) {
+    this.#hasBusyKeys = hasBusyKeys;
     this.previous = first;
     this.#firstExpiryMs = first.firstExpiryMs;
   }
@@ -79,6 +82,7 @@ export class Retry {
    * returns to them after some attempts.
    */
   goesToLeaders(needsRange: boolean): boolean {
+    if (this.#hasBusyKeys) return true;
     if (this.timedOut === null) return needsRange || this.number > limits.optimisticAttemptsMax;
     return needsRange && this.number > this.timedOut + limits.optimisticAttemptsMax;
   }
@@ -108,6 +112,11 @@ export class RetryTurns {
     const { queues } = this;
     const earlier = queues.isEmpty ? null : queues.whenEnded(namesIn(turnKeysOf(attempt)));
     return earlier === null ? null : this.#permits.releaseDuring(earlier);
+  }
+
+  /** Waits for the turn of a first attempt. */
+  takeFirst(shard: number, keys: Reads): Promise<Turn> {
+    return this.#takeAtLeaders(new Map([[shard, keys]]), noTurn, null);
   }
 
   /** Waits for the turn of the next attempt. */
@@ -140,7 +149,7 @@ export class RetryTurns {
   }
 
   /** Extends a local turn to the leaders. A failure ends the local turn, too. */
-  async #takeAtLeaders(wanted: KeysByShard, local: Turn, retry: Retry): Promise<Turn> {
+  async #takeAtLeaders(wanted: KeysByShard, local: Turn, retry: Retry | null): Promise<Turn> {
     const tickets = new Map<number, number>();
     const taken: LeaderTurn[] = [];
     let timer: TimerHandle | null = null;
@@ -164,7 +173,7 @@ export class RetryTurns {
       throw error;
     }
     timer = this.#timers.after(limits.transactionTurnMs, () => {
-      retry.timedOut = retry.number;
+      if (retry !== null) retry.timedOut = retry.number;
       leave();
     });
     return { ...local, tickets, leave };

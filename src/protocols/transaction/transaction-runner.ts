@@ -93,7 +93,10 @@ export class TransactionRunner implements Transactions {
     let retry: Retry | null = null;
     try {
       for (let upgraded = first; ; upgraded = null) {
-        const turn: Turn = retry === null ? noTurn : await this.#turns.take(retry);
+        const busy = retry === null ? work.busyKeys?.() : undefined;
+        let turn = noTurn;
+        if (retry !== null) turn = await this.#turns.take(retry);
+        else if (busy) turn = await this.#turns.takeFirst(busy.shard, busy.keys);
         const hasTurn = turn !== noTurn;
         const attempt = upgraded?.attempt ?? this.#begin(protocol, budget, turn);
         try {
@@ -107,7 +110,7 @@ export class TransactionRunner implements Transactions {
         } catch (error) {
           if (attempt.conflict === null) throw error;
           if (protocol.isolation === 'snapshot') this.#deps.conflicted?.();
-          if (retry === null) retry = new Retry(attempt);
+          if (retry === null) retry = new Retry(attempt, work.busyKeys !== undefined);
           else retry.conflicted(attempt);
           if (retry.number > budget.attemptsMax) throw attemptsExhausted(retry, attempt.conflict);
         } finally {

@@ -83,6 +83,11 @@ export interface TransactionWork<T> {
   readonly protocol?: ProtocolName;
   /** Asked after each `run`. Such an attempt causes no conflict, so it waits for no turn. */
   readonly isReadOnly?: () => boolean;
+  /**
+   * For work on keys that other processes keep writing: every retry takes a turn at the leaders.
+   * The first attempt takes one on the keys that this returns, unless it returns null.
+   */
+  readonly busyKeys?: () => { readonly shard: number; readonly keys: Reads } | null;
 }
 
 export interface OutcomeReceiver<T, Result> {

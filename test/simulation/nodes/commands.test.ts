@@ -1,7 +1,9 @@
 /** Conditional writes and increments that leaders check, through lost answers and failovers. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import { VersionedAttempt } from '../../../src/cluster/router/versioned-attempt.js';
 import { CallCheck } from '../../../src/network/session/session-guard.js';
+import { RetryTurns } from '../../../src/protocols/transaction/retry-turns.js';
 import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { ShardCommand, ShardService } from '../../../src/store/contract/index.js';
@@ -25,11 +27,11 @@ const increment: ShardCommand = {
   wantsVersion: false,
 };
 
-function secondClient(cluster: DirectedCluster) {
+function secondClient(cluster: DirectedCluster, name = 'writer') {
   const { land, machines, run } = cluster;
   const { scheduler, note, fail } = run;
   const places = machines.map(({ address }) => address);
-  const own = { name: 'writer', places, kernel, random: run.random.stream('writer') };
+  const own = { name, places, kernel, random: run.random.stream(name) };
   const client = new SimClientProcess({ ...own, scheduler, land, note, fail, lost: () => null });
   run.until(10_000, 'it connects', () => (client.store === null ? 'it does not' : null));
   return cluster.wait(publicStoreOf(must(client.store, 'it is connected'), scheduler));
@@ -306,6 +308,55 @@ test('a signal aborts a command until it is sent', () =>
     cluster.land.delay(cluster.leaderOf(1).address, cluster.client.name, 50);
     assert.deepEqual(abortedAfter(20, 'while its session opens'), ['THEMIS_ABORTED', false]);
     assert.deepEqual(abortedAfter(20, 'on its way'), ['THEMIS_OUTCOME_UNKNOWN', true]);
+  }));
+
+/** Eight workers of each client add to the same counters in all shards, `rounds` times each. */
+function countTogether(cluster: DirectedCluster, rounds: number) {
+  const clients = [cluster.db, secondClient(cluster), secondClient(cluster, 'third')];
+  const keys = Array.from({ length: 12 }, (_, at) => `count${at}`);
+  const sums: number[] = [];
+  const workers = Array.from({ length: 24 }, async (_, worker) => {
+    const db = must(clients[worker % 3], 'there are three');
+    for (let round = 0; round < rounds; round++) {
+      const result = await db.commit(keys.map((key) => add(key, 1)));
+      assert.equal(new Set(result.sums).size, 1);
+      sums.push(...result.sums.slice(0, 1));
+    }
+  });
+  return (): void => {
+    cluster.wait(Promise.all(workers));
+    const total = 24 * rounds;
+    const wanted = Array.from({ length: total }, (_, at) => at + 1);
+    assert.deepEqual(
+      sums.sort((one, other) => one - other),
+      wanted,
+    );
+    assert.deepEqual(new Set(cluster.wait(cluster.db.getMany(keys))), new Set([`${total}`]));
+  };
+}
+
+test('the commits of three clients over shards share transactions, which seldom conflict', () =>
+  DirectedCluster.with(1, (cluster) => {
+    let [commits, conflicts] = [0, 0];
+    const ends = [
+      spyOn(VersionedAttempt.prototype, 'commit', () => commits++),
+      spyOn(RetryTurns.prototype, 'take', () => conflicts++),
+    ];
+    try {
+      countTogether(cluster, 20)();
+    } finally {
+      for (const end of ends) end();
+    }
+    assert.ok(commits <= 480 / 3, `${commits} transactions`);
+    assert.ok(conflicts <= commits / 10, `${conflicts} conflicts`);
+  }));
+
+test('commits that share transactions take effect once if a leader dies', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const check = countTogether(cluster, 6);
+    cluster.pass(150);
+    cluster.leaderOf(1).end('power');
+    check();
   }));
 
 testProbes(test, import.meta.url);
