@@ -3,7 +3,7 @@ import { nameOf } from '../../protocols/transaction/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
-import { checkKey, expiryOf, type Lifetime } from '../../store/writes/index.js';
+import { checkKey, expiryOf, type Lifetime, mayRepeatKey } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   callOptions,
@@ -162,7 +162,7 @@ function modulePart(db: object, given: GivenOperation): CommitPart | Promise<Com
  * store; null if no key is repeated. Throws THEMIS_CONFIG_INVALID for an order without a meaning.
  */
 export function earlierWrites(parts: readonly CommitPart[]): (CommitPart | undefined)[] | null {
-  if (parts.length < 2) return null;
+  if (!mayRepeatKey(parts)) return null;
   const written = new Map<string, CommitPart>();
   let earlier: (CommitPart | undefined)[] | null = null;
   for (let at = 0; at < parts.length; at++) {

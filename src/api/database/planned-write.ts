@@ -82,8 +82,7 @@ class PlannedWrite<T> {
     const decided = abortable(signal, async (sending) => {
       const waits = [expiryClock?.whenSet(), checkHolders(arbitration, this.#fences)];
       if (waits.some(Boolean)) await Promise.all(waits);
-      const sent = commands.run({ plan: this.#plan, sending: unlessNoSignal(sending) });
-      return this.#store.bounded?.(sent, 'write') ?? sent;
+      return commands.run({ plan: this.#plan, sending: unlessNoSignal(sending) });
     });
     const { kind } = await this.#timed(decided);
     assert(kind !== 'stale', 'the store corrects the assumptions of a plan');

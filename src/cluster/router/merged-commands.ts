@@ -8,13 +8,8 @@
  *
  * Invariant: a command gets no error that another command has caused.
  */
-import {
-  nameOf,
-  type Reads,
-  type Transactions,
-  writesByShard,
-} from '../../protocols/transaction/index.js';
-import { codeOf, Deferred, must, ThemisError } from '../../runtime/base/index.js';
+import { nameOf, type Reads, type Transactions } from '../../protocols/transaction/index.js';
+import { codeOf, Deferred, groupBy, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Clock, type Timers, within } from '../../runtime/io/index.js';
 import {
@@ -76,8 +71,10 @@ export class MergedCommands {
   async #drain(): Promise<void> {
     this.#isDraining = true;
     while (this.#waiting.length > 0) {
+      const group = this.#nextGroup().filter(isWanted);
+      if (group.length === 0) continue;
       // A group that waits for a shard without a leader must not hold up the next for long.
-      await within(this.#deps.timers, limits.transactionTurnMs, this.#commit(this.#nextGroup()));
+      await within(this.#deps.timers, limits.transactionTurnMs, this.#commit(group));
     }
     this.#isDraining = false;
   }
@@ -97,7 +94,7 @@ export class MergedCommands {
     if (this.#turnsLeft === 0) return null;
     this.#turnsLeft--;
     const counters = group.flatMap(({ steps }) => steps.filter(isAddition));
-    const byShard = writesByShard(counters, this.#deps);
+    const byShard = groupBy(counters, ({ key }) => this.#deps.shardOf(key));
     const shard = Math.min(...byShard.keys());
     const names = new Set(byShard.get(shard)?.map(({ key }) => nameOf(key)));
     return { shard, keys: { keys: [...names], spans: [] } };
@@ -130,13 +127,34 @@ export class MergedCommands {
       }
     } catch (error) {
       const isUnwritten = !isSent || ownRefusals.test(codeOf(error) ?? '');
-      for (const { command, result } of group) {
-        if (!isUnwritten || group.length === 1) result.reject(error);
-        else {
-          command.sending?.refused?.();
-          transactCommand(transactions, command).then(result.resolve, result.reject);
-        }
-      }
+      if (isUnwritten && group.length > 1) this.#repeat(group);
+      else for (const { result } of group) result.reject(error);
     }
+  }
+
+  /** For a group that has written nothing. */
+  #repeat(group: readonly WaitingCommand[]): void {
+    const wanted = group.filter(isWanted);
+    if (wanted.length < group.length) {
+      // Under overload signals fire often, and the others must go on sharing their transactions.
+      this.#waiting.unshift(...wanted);
+      if (!this.#isDraining) void this.#drain();
+      return;
+    }
+    for (const { command, result } of group) {
+      transactCommand(this.#deps.transactions, command).then(result.resolve, result.reject);
+    }
+  }
+}
+
+/** For a command that is not sent, or was refused. Rejects it if its signal has fired. */
+function isWanted({ command: { sending }, result }: WaitingCommand): boolean {
+  try {
+    sending?.();
+    sending?.refused?.();
+    return true;
+  } catch (error) {
+    result.reject(error);
+    return false;
   }
 }

@@ -45,6 +45,7 @@ export {
   decideSteps,
   isAddition,
   loggedSums,
+  mayRepeatKey,
   type RefusedCommand,
   readsKey,
   type Step,

@@ -6,7 +6,7 @@
  * the earlier additions. No caller puts or deletes a key to which it adds.
  */
 import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.js';
-import { compareKeys, ThemisError } from '../../runtime/base/index.js';
+import { compareBytes, ThemisError } from '../../runtime/base/index.js';
 import { type KindNumber, kinds } from '../../runtime/slo/index.js';
 import { isReserved } from '../../storage/state/index.js';
 import { counterValue, type Increment, type PlannedIncrement, planIncrement } from './increment.js';
@@ -83,6 +83,8 @@ export interface CommandDecision {
   readonly operations: readonly TransactionOperation[];
 }
 
+const comparedKeysMax = 16;
+
 type CounterPut = PlannedIncrement['put'];
 
 /** Reads the key of every step, also after a refusal. */
@@ -90,7 +92,7 @@ export function decideSteps(steps: readonly Step[], reader: StepReader): Command
   const operations: TransactionOperation[] = [];
   const sums: number[] = [];
   /** The put of each counter, which its later additions change. */
-  let counters: Map<string, CounterPut> | undefined;
+  const counters = mayRepeatKey(steps, 'add') ? new Map<string, CounterPut>() : null;
   let found: StaleCommand['found'][number][] | undefined;
   let refusal: Omit<RefusedCommand, 'sums'> | undefined;
   for (let at = 0; at < steps.length; at++) {
@@ -106,9 +108,7 @@ export function decideSteps(steps: readonly Step[], reader: StepReader): Command
       found ??= [];
       found.push({ at, value: value ?? null });
     } else {
-      const name = nameOf(step.key);
-      counters ??= new Map();
-      const earlier = counters.get(name);
+      const earlier = counters?.get(nameOf(step.key));
       const { value, expiresMs } = earlier ?? reader.stored(step.key);
       const planned = planIncrement(step, value, expiresMs);
       if (typeof planned === 'string') refusal ??= refusedAt(at, planned);
@@ -116,7 +116,7 @@ export function decideSteps(steps: readonly Step[], reader: StepReader): Command
       else {
         if (earlier !== undefined) Object.assign(earlier, planned.put);
         else {
-          counters.set(name, planned.put);
+          counters?.set(nameOf(step.key), planned.put);
           operations.push(planned.put);
         }
         sums.push(planned.sum);
@@ -130,12 +130,33 @@ export function decideSteps(steps: readonly Step[], reader: StepReader): Command
   return { outcome: { kind: 'written', sums, version: 0 }, operations };
 }
 
+/**
+ * False if the entries, or those of one type, certainly have different keys. For a few entries that
+ * costs a tenth of a map of their names.
+ */
+export function mayRepeatKey(
+  entries: readonly { readonly type: string; readonly key: Uint8Array }[],
+  type?: string,
+): boolean {
+  if (entries.length > comparedKeysMax) return true;
+  for (let at = 1; at < entries.length; at++) {
+    const one = entries[at] as Step;
+    if (type !== undefined && one.type !== type) continue;
+    for (let before = 0; before < at; before++) {
+      const other = entries[before] as Step;
+      if ((type ?? other.type) === other.type && isSameValue(one.key, other.key)) return true;
+    }
+  }
+  return false;
+}
+
 function refusedAt(at: number, reason: StepRefusal, version = 0): Omit<RefusedCommand, 'sums'> {
   return { kind: 'refused', at, reason, version };
 }
 
 function isSameValue(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
-  return one === undefined || other === undefined ? one === other : compareKeys(one, other) === 0;
+  if (one === undefined || other === undefined) return one === other;
+  return one.length === other.length && compareBytes(one, other) === 0;
 }
 
 /** A value that is no counter counts as 0. */

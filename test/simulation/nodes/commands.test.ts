@@ -1,8 +1,8 @@
 /** Conditional writes and increments that leaders check, through lost answers and failovers. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { VersionedAttempt } from '../../../src/cluster/router/versioned-attempt.js';
 import { CallCheck } from '../../../src/network/session/session-guard.js';
+import { TransactionRunner } from '../../../src/protocols/transaction/index.js';
 import { RetryTurns } from '../../../src/protocols/transaction/retry-turns.js';
 import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
@@ -339,7 +339,7 @@ test('the commits of three clients over shards share transactions, which seldom 
   DirectedCluster.with(1, (cluster) => {
     let [commits, conflicts] = [0, 0];
     const ends = [
-      spyOn(VersionedAttempt.prototype, 'commit', () => commits++),
+      spyOn(TransactionRunner.prototype, 'run', () => commits++),
       spyOn(RetryTurns.prototype, 'take', () => conflicts++),
     ];
     try {
@@ -349,6 +349,24 @@ test('the commits of three clients over shards share transactions, which seldom 
     }
     assert.ok(commits <= 480 / 3, `${commits} transactions`);
     assert.ok(conflicts <= commits / 10, `${conflicts} conflicts`);
+  }));
+
+test('an aborted commit leaves its group, and the others still share one transaction', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const operations = Array.from({ length: 12 }, (_, at) => add(`count${at}`, 1));
+    const stop = new AbortController();
+    let commits = 0;
+    // The first commit runs alone, and the signal fires when the second group begins.
+    const end = spyOn(TransactionRunner.prototype, 'run', () => ++commits === 2 && stop.abort());
+    const calls = Array.from({ length: 9 }, (_, at) => {
+      return outcomeOf(cluster.db.commit(operations, at === 4 ? { signal: stop.signal } : {}));
+    });
+    try {
+      assert.equal(cluster.wait(Promise.all(calls))[4], 'THEMIS_ABORTED');
+    } finally {
+      end();
+    }
+    assert.deepEqual([commits, cluster.wait(cluster.db.get('count0'))], [3, '8']);
   }));
 
 test('commits that share transactions take effect once if a leader dies', () =>
