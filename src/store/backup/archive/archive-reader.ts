@@ -102,11 +102,7 @@ export async function restorePointAt(
   const close = () => moment.close().finally(() => spool?.close());
   const warnings: string[] = [];
   if (moment.gapEndMs !== null || (wantedMs ?? atMs) - atMs > limits.archiveGapMs) {
-    const until = moment.gapEndMs === null ? '' : ` until ${timeText(moment.gapEndMs)}`;
-    const gap =
-      `The archive ${archive.location} has no restore point ` +
-      `after ${timeText(moment.timeMs)}${until}, ` +
-      `so it may lack writes from before ${timeText(wantedMs ?? atMs)}.`;
+    const gap = gapText(archive, moment, wantedMs ?? atMs);
     warnings.push(gap);
     if (!allowsGap) {
       await close();
@@ -137,6 +133,14 @@ export async function restorePointAt(
           }),
     close,
   };
+}
+
+function gapText({ location }: ArchiveObjects, moment: ArchiveMoment, wantedMs: number): string {
+  const until = moment.gapEndMs === null ? '' : ` until ${timeText(moment.gapEndMs)}`;
+  return (
+    `The archive ${location} has no restore point after ${timeText(moment.timeMs)}${until}, ` +
+    `so it may lack writes from before ${timeText(wantedMs)}.`
+  );
 }
 
 /** It is above the versions of all stores that have written the archive. */

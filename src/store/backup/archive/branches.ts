@@ -93,7 +93,7 @@ function endsOf(branches: readonly Branch[]): Fork['replaces'] {
 }
 
 /**
- * `replaced`: a restored or moved store has succeeded them, and their own stores have not run since.
+ * `replaced`: a restored or moved store has succeeded them, and their stores have not run since.
  * `untouched`: they replace none, and have no write of their own.
  * `unfinished`: successors without a base.
  */

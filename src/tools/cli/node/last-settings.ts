@@ -52,8 +52,8 @@ function readKept(fileSystem: FileSystem, path: string): SettingsFile['values'] 
 }
 
 /**
- * Throws THEMIS_FOLDER_FOREIGN for a copy that would run beside its original. Its cluster would take
- * that for a change of address, and a majority of such copies would become the cluster.
+ * Throws THEMIS_FOLDER_FOREIGN for a copy that would run beside its original. Its cluster would
+ * take that for a change of address, and a majority of such copies would become the cluster.
  */
 export function refuseCopyBeside(fileSystem: FileSystem, start: NodeOptions): void {
   const { directory } = start;

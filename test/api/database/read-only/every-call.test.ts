@@ -76,6 +76,7 @@ const refused: Record<string, Call> = {
   transaction: ({ db }) => db.transaction((tx) => tx.put('a', '2')),
   update: ({ db }) => db.update('a', () => '2'),
   increment: ({ db }) => db.increment('a'),
+  commit: ({ db }) => db.commit([{ type: 'increment', key: 'a' }]),
   'a new collection': ({ db }) => db.collection('new', { key: ['id'] }),
   dropCollection: ({ db }) => db.dropCollection('old'),
   'transactions.resolve': ({ db }) => db.transactions.resolve('id'),
