@@ -60,6 +60,7 @@ async function serveThemis(): Promise<Served> {
     delete: nothing,
     batch: nothing,
     increment: async () => ({ value: 0 }),
+    commit: async () => ({ sums: [] }),
     get: async () => ({ value: undefined }),
     scan: async function* () {},
     watch: async function* () {},

@@ -37,9 +37,8 @@ export interface GivenOperation extends Lifetime {
   readonly max?: number;
 }
 
-export interface LevelPart extends Lifetime {
+export interface CommitKeyPart extends Lifetime {
   readonly type: 'put' | 'del' | 'check' | 'increment';
-  readonly level: AnyLevel;
   readonly key: Uint8Array;
   /** Of a put. */
   readonly value: Uint8Array | undefined;
@@ -50,6 +49,13 @@ export interface LevelPart extends Lifetime {
   readonly min: number;
   readonly max: number;
 }
+
+export interface LevelPart extends CommitKeyPart {
+  readonly level: AnyLevel;
+}
+
+/** The keys of gRPC clients have no level. */
+export type PlannedPart = CommitPart | CommitKeyPart;
 
 export type CommitPart =
   | LevelPart
@@ -121,7 +127,7 @@ function keyPart(db: object, given: GivenOperation): LevelPart {
 }
 
 /** A bound that is `undefined` must not pass for none. */
-function checkBounds(given: GivenOperation, min: number, max: number): void {
+export function checkBounds(given: GivenOperation, min: number, max: number): void {
   if ('min' in given && !Number.isSafeInteger(given.min) && given.min !== -Infinity) {
     throw invalid(`min is ${shown(given.min)}; give a safe integer, or -Infinity for no bound.`);
   }
@@ -161,12 +167,12 @@ function modulePart(db: object, given: GivenOperation): CommitPart | Promise<Com
  * The last earlier write of each part's key, which decides the part's `ifAbsent` in place of the
  * store; null if no key is repeated. Throws THEMIS_CONFIG_INVALID for an order without a meaning.
  */
-export function earlierWrites(parts: readonly CommitPart[]): (CommitPart | undefined)[] | null {
+export function earlierWrites(parts: readonly PlannedPart[]): (PlannedPart | undefined)[] | null {
   if (!mayRepeatKey(parts)) return null;
-  const written = new Map<string, CommitPart>();
-  let earlier: (CommitPart | undefined)[] | null = null;
+  const written = new Map<string, PlannedPart>();
+  let earlier: (PlannedPart | undefined)[] | null = null;
   for (let at = 0; at < parts.length; at++) {
-    const part = parts[at] as CommitPart;
+    const part = parts[at] as PlannedPart;
     const name = nameOf(part.key);
     const last = written.get(name);
     if (part.type === 'module' ? part.writesKey : part.type !== 'check') written.set(name, part);

@@ -20,14 +20,19 @@ import {
   stoppedClock,
 } from '../../store/writes/index.js';
 import { additionOf, incrementRefused, quotedKey } from '../level/index.js';
-import { type CommitPart, earlierWrites, type LevelPart } from './commit-parts.js';
+import {
+  type CommitKeyPart,
+  type CommitPart,
+  earlierWrites,
+  type PlannedPart,
+} from './commit-parts.js';
 import type { CommitResult } from './commit-types.js';
 
 type WallClock = Pick<Clock, 'wallMs'>;
 
 /** Invariant: `#steps` and `#ends` are those of the last plan, which the store has decided. */
-export class CommitPlan {
-  readonly parts: readonly CommitPart[];
+export class CommitPlan<Part extends PlannedPart = CommitPart> {
+  readonly parts: readonly Part[];
   readonly #fences: readonly Fence[];
   readonly #clock: WallClock;
   readonly #earlier: ReturnType<typeof earlierWrites>;
@@ -37,7 +42,7 @@ export class CommitPlan {
   #ends: number[] = [];
 
   /** Throws THEMIS_CONFIG_INVALID. */
-  constructor(parts: readonly CommitPart[], fences: readonly Fence[], clock: WallClock) {
+  constructor(parts: readonly Part[], fences: readonly Fence[], clock: WallClock) {
     this.parts = parts;
     this.#fences = fences;
     this.#clock = clock;
@@ -55,7 +60,7 @@ export class CommitPlan {
     // A record must find the entries of the records before it.
     const own = this.#hasSeveralModules ? new Map<string, TransactionOperation>() : null;
     const get = own === null ? stored : overlaid(stored, own);
-    for (const part of this.parts) {
+    for (const part of this.parts as readonly PlannedPart[]) {
       if (part.type !== 'module') this.#addKey(part, clock);
       else {
         try {
@@ -89,7 +94,7 @@ export class CommitPlan {
     return { sums };
   };
 
-  #addKey(part: LevelPart, clock: WallClock): void {
+  #addKey(part: CommitKeyPart, clock: WallClock): void {
     const steps = this.#steps;
     const { type, key, value, version } = part;
     const earlier = this.#earlier?.[this.#ends.length];
@@ -130,13 +135,13 @@ export class CommitPlan {
     if (isThemisError(error, 'THEMIS_UNIQUE_CONFLICT'))
       return refused('unique', error.message, error);
     if (!isThemisError(error, 'THEMIS_VERSION_CONFLICT')) return error;
-    const part = this.parts[at];
+    const part: PlannedPart | undefined = this.parts[at];
     const reason = part?.type === 'module' && part.hasVersion ? 'changed' : 'exists';
     return refused(reason, error.message, error);
   }
 }
 
-function isOfModule({ type }: CommitPart): boolean {
+function isOfModule({ type }: PlannedPart): boolean {
   return type === 'module';
 }
 

@@ -4,6 +4,8 @@
  */
 export { attach } from './attach.js';
 export type { Unattached } from './attached-store.js';
+export { type CommitKeyPart, checkBounds } from './commit-parts.js';
+export { CommitPlan } from './commit-plan.js';
 export {
   type CheckedOperations,
   type CommitIncrement,

@@ -14,6 +14,7 @@ import { malformed } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { listLeases } from '../database/index.js';
+import { commitRequested } from './requested-commits.js';
 import { writeRequested } from './transaction-handlers.js';
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
@@ -50,6 +51,9 @@ export function leaseHandlers(
       await arbitrationOf(peer).ask({ kind: 'release', ...fenceOf(lease) });
     },
     write: async ({ lease, ...request }) => writeRequested(store(), request, clock, fenceOf(lease)),
+    commit: async ({ lease, ...request }) => {
+      return commitRequested(store(), request, clock, [fenceOf(lease)]);
+    },
     list: async (_, { peer: { confinement } }) => {
       const all = await listLeases(store());
       const shown = all.filter(({ name }) => confinement?.allows(['read'], name) ?? true);

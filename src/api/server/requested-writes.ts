@@ -28,3 +28,10 @@ export function checkedKey(key: Uint8Array): Uint8Array {
   if (key.length > 0) return key;
   throw malformed('A key has one byte or more.');
 }
+
+/** Maximum keys that a call reads or has conditions on. */
+const keysMax = 1_000;
+
+export function checkCount(what: string, count: number): void {
+  if (count > keysMax) throw malformed(`The call has ${count} ${what}, and may have ${keysMax}.`);
+}

@@ -9,7 +9,7 @@ import { valueOfKey } from '../../storage/blob/index.js';
 import { ownRange } from '../../storage/state/index.js';
 import { PinnedCursor } from '../../store/scans/index.js';
 import { writeOnce } from './idempotent-write.js';
-import { incrementHandler } from './requested-increments.js';
+import { commitRequested, incrementHandler } from './requested-commits.js';
 import { checkedKey, writesOf } from './requested-writes.js';
 import { watchAnswers } from './watch-answers.js';
 import { WatchedLeaders } from './watched-leaders.js';
@@ -40,6 +40,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     },
     increment: incrementHandler(store, clock),
     batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
+    commit: (request) => commitRequested(store(), request, clock),
     watch: (request, { signal }) => {
       const [{ watches }, keys] = [store(), rangeOf(request.range)];
       const logs = must(watches.logs, 'a node reads the logs itself');

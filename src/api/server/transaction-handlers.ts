@@ -9,10 +9,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { writeUnder } from '../level/index.js';
 import { writeOnce } from './idempotent-write.js';
-import { checkedKey, writesOf } from './requested-writes.js';
-
-/** Maximum keys that a call reads or has conditions on. */
-const keysMax = 1_000;
+import { checkCount, checkedKey, writesOf } from './requested-writes.js';
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function transactionHandlers(store: () => RoutedStore, clock: Clock): TransactionHandlers {
@@ -61,8 +58,4 @@ export function writeRequested(
     return writeOnce(store, { idempotencyKey, operations, conditions }, clock, fences);
   }
   return writeUnder(store, conditions, writesOf(operations, clock), fences);
-}
-
-function checkCount(what: string, count: number): void {
-  if (count > keysMax) throw malformed(`The call has ${count} ${what}, and may have ${keysMax}.`);
 }

@@ -33,7 +33,7 @@ export function statusOf(error: unknown): CallStatus {
   const { code: reason, hints } = known;
   const message = shortened(known.message);
   const traits = errorCodes[reason];
-  const metadata = faultMetadata(hints);
+  const metadata = { ...faultMetadata(hints), ...refusalMetadata(hints) };
   if (traits.outcome !== undefined) metadata['outcome'] = traits.outcome;
   if (hints.leader !== undefined) metadata['leader'] = String(hints.leader);
   const details = [detail('ErrorInfo', ErrorInfo.encode({ reason, domain, metadata }).finish())];
@@ -52,6 +52,13 @@ function faultMetadata({ errno, files = [], isWrongRecord }: ErrorHints): Record
   const list = files.join('\0');
   if (list !== '' && Buffer.byteLength(list) <= messageBytesMax) metadata['files'] = list;
   return metadata;
+}
+
+/** The hints of THEMIS_COMMIT_REFUSED. */
+function refusalMetadata({ at, reason, sums = [] }: ErrorHints): Record<string, string> {
+  if (at === undefined || reason === undefined) return {};
+  const list = sums.filter((sum) => sum !== undefined).join(',');
+  return { at: String(at), reason, ...(list.length <= messageBytesMax && { sums: list }) };
 }
 
 function sentFault({ errno, files, record }: Record<string, string>): ErrorHints {

@@ -27,7 +27,10 @@ export { MetadataClient } from './client/metadata-client.js';
 export type { RpcChannel } from './client/rpc-channel.js';
 export { RpcClient } from './client/rpc-client.js';
 export { certifiedPeer, followCertificates, serverTls } from './credentials.js';
-export type { WriteOperation as RequestedWrite } from './generated/themis/v1/common.js';
+export type {
+  CommitOperation as RequestedOperation,
+  WriteOperation as RequestedWrite,
+} from './generated/themis/v1/common.js';
 export { rolesFor } from './method-rights.js';
 export { GrpcNetwork } from './network/grpc-network.js';
 export { auditing, sessionGuard } from './server/audit.js';

@@ -12,11 +12,13 @@ import * as targets from './request-targets.js';
  */
 const methodRows = new Map<string, readonly [SessionMethod, targets.RequestTargets | 'refused']>([
   ['/themis.v1.LeaseService/Acquire', [rows.lease, targets.ofName]],
+  ['/themis.v1.LeaseService/Commit', [rows.commit, targets.ofFencedCommit]],
   ['/themis.v1.LeaseService/List', [rows.leaseStatus, targets.none]],
   ['/themis.v1.LeaseService/Release', [rows.lease, targets.ofLease]],
   ['/themis.v1.LeaseService/Renew', [rows.lease, targets.ofLease]],
   ['/themis.v1.LeaseService/Write', [rows.commit, targets.ofFencedWrite]],
   ['/themis.v1.ShardingService/Batch', [rows.writeInSession, targets.ofBatch]],
+  ['/themis.v1.ShardingService/Commit', [rows.commit, targets.ofCommit]],
   ['/themis.v1.ShardingService/Delete', [rows.writeInSession, targets.ofKey]],
   ['/themis.v1.ShardingService/Get', [rows.get, targets.ofKey]],
   ['/themis.v1.ShardingService/Increment', [rows.commit, targets.ofKey]],

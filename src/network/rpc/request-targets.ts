@@ -1,6 +1,10 @@
 /** The keys, ranges and leases in the requests of gRPC, for the check of confined clients. */
 import type { CallTarget } from '../session/index.js';
-import type { BatchRequest, ScanRequest } from './generated/themis/v1/sharding.js';
+import type {
+  BatchRequest,
+  ScanRequest,
+  ShardingServiceCommitRequest,
+} from './generated/themis/v1/sharding.js';
 
 /** Lists the targets of a decoded request. The answer must show nothing but those targets. */
 export type RequestTargets = (request: never) => readonly CallTarget[];
@@ -33,13 +37,29 @@ export function ofBatch({ operations }: Pick<BatchRequest, 'operations'>): CallT
 export function ofWrite(
   request: Pick<BatchRequest, 'operations'> & { readonly conditions: readonly KeyedRequest[] },
 ): CallTarget[] {
-  const written = ofBatch(request);
-  // Without operations, the record of an idempotency key is written for the first condition.
+  return withConditions(ofBatch(request), request.conditions);
+}
+
+export function ofCommit({
+  operations,
+}: Pick<ShardingServiceCommitRequest, 'operations'>): CallTarget[] {
+  const written: CallTarget[] = [];
+  const checks: KeyedRequest[] = [];
+  for (const { operation } of operations) {
+    if (operation === undefined) continue;
+    if (operation.$case === 'check') checks.push(operation.value);
+    else
+      written.push(
+        ...ofKey(operation.$case === 'delete' ? { key: operation.value } : operation.value),
+      );
+  }
+  return withConditions(written, checks);
+}
+
+function withConditions(written: CallTarget[], conditions: readonly KeyedRequest[]): CallTarget[] {
+  // Without writes, the record of an idempotency key is written for the first condition.
   const use = written.length > 0 && ({ use: 'read' } as const);
-  return [
-    ...written,
-    ...request.conditions.map(({ key }) => ({ kind: 'key', key, ...use }) as const),
-  ];
+  return [...written, ...conditions.map(({ key }) => ({ kind: 'key', key, ...use }) as const)];
 }
 
 export const ofName = ({ name }: { readonly name: unknown }): CallTarget[] => [
@@ -54,6 +74,12 @@ export function ofFencedWrite(
   request: Parameters<typeof ofWrite>[0] & Parameters<typeof ofLease>[0],
 ): CallTarget[] {
   return [...ofLease(request), ...ofWrite(request)];
+}
+
+export function ofFencedCommit(
+  request: Parameters<typeof ofCommit>[0] & Parameters<typeof ofLease>[0],
+): CallTarget[] {
+  return [...ofLease(request), ...ofCommit(request)];
 }
 
 /** For a method whose answer shows no data, or whose handler filters it. */

@@ -417,7 +417,18 @@ test('gRPC serves a confined client inside its sublevels alone', async () => {
   const requestsFor = (name: string) => {
     const [key, value] = [b(name), b('1')];
     const operations = [{ operation: { $case: 'put', value: { key, value, ttlMs: 0 } } }];
+    // Each follows an operation inside the client's sublevel.
+    const commits = [
+      { $case: 'put', value: { key, value, ttlMs: 0 } },
+      { $case: 'increment', value: { key, ttlMs: 0 } },
+      { $case: 'check', value: { key: b(`${name}-absent`), version: 0 } },
+      { $case: 'delete', value: key },
+    ].map((operation) => {
+      const own = { operation: { $case: 'delete', value: b('!shop!own') } };
+      return [sharding, 'commit', { operations: [own, { operation }] }] as const;
+    });
     return [
+      ...commits,
       [sharding, 'put', { key, value }],
       [sharding, 'get', { key }],
       [sharding, 'increment', { key }],
@@ -444,8 +455,18 @@ test('gRPC serves a confined client inside its sublevels alone', async () => {
   assert.is(await outcomeOf(ask(transactions, 'listUnfinished', {})), denied);
   const foreign = await admin.lease('!blog!held');
   const lease = { name: foreign.name, token: foreign.token };
-  for (const name of ['renew', 'write'])
+  for (const name of ['renew', 'write', 'commit'])
     assert.is(await outcomeOf(ask(leases, name, { lease })), denied);
+  const own = await admin.lease('!shop!held');
+  for (const [key, expected] of [
+    ['!shop!n', 'served'],
+    ['!blog!n', denied],
+  ] as const) {
+    const operations = [{ operation: { $case: 'increment', value: { key: b(key), ttlMs: 0 } } }];
+    const fenced = { lease: { name: own.name, token: own.token }, operations };
+    assert.is(await outcomeOf(ask(leases, 'commit', fenced)), expected);
+  }
+  await own.release();
   assert.not.match(JSON.stringify(await ask(leases, 'list', {})), 'blog');
   await foreign.release();
   await eventually(() => assert.ok(cluster.audited().some(({ what }) => what.endsWith('/Put'))));

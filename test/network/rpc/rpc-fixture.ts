@@ -42,6 +42,7 @@ export function mapHandlers(values = new Map<string, Buffer>()): ShardingHandler
       values.delete(key.toString('latin1'));
     },
     increment: async ({ by = 1 }) => ({ value: by }),
+    commit: async () => ({ sums: [] }),
     batch: async ({ operations }) => {
       for (const { operation } of operations) {
         if (operation?.$case === 'delete') values.delete(operation.value.toString('latin1'));

@@ -122,6 +122,8 @@ test('clients need the role of a method, and never those between nodes', () => {
     [`${service}/Session/changeMetadata`]: 'none',
     '/themis.v1.TransactionService/Read': 'read',
     '/themis.v1.TransactionService/Write': 'none',
+    '/themis.v1.ShardingService/Commit': 'none',
+    '/themis.v1.LeaseService/Commit': 'none',
     '/themis.v1.MetadataService/RemoveNode': 'admin',
     '/themis.v1.MetadataService/Join': 'none',
     '/grpc.health.v1.Health/Check': 'any',

@@ -10,6 +10,8 @@ import {
   type PutRequest,
   type ScanRequest,
   type ScanResponse,
+  type ShardingServiceCommitRequest,
+  type ShardingServiceCommitResponse,
   ShardingServiceDefinition,
   type StatusResponse,
   type WatchRequest,
@@ -24,6 +26,10 @@ export interface ShardingHandlers {
   delete(request: DeleteRequest, call: ServerCall): Promise<void>;
   increment(request: IncrementRequest, call: ServerCall): Promise<IncrementResponse>;
   batch(request: BatchRequest, call: ServerCall): Promise<void>;
+  commit(
+    request: ShardingServiceCommitRequest,
+    call: ServerCall,
+  ): Promise<ShardingServiceCommitResponse>;
   scan(request: ScanRequest, call: ServerCall): AsyncIterable<ScanResponse>;
   watch(request: WatchRequest, call: ServerCall): AsyncIterable<WatchResponse>;
   status(call: ServerCall): StatusResponse;
@@ -42,6 +48,7 @@ export function shardingService(handlers: ShardingHandlers): Method[] {
     unary(service, methods.delete, (request, call) => handlers.delete(request, call).then(done)),
     unary(service, methods.increment, (request, call) => handlers.increment(request, call)),
     unary(service, methods.batch, (request, call) => handlers.batch(request, call).then(done)),
+    unary(service, methods.commit, (request, call) => handlers.commit(request, call)),
     list(service, methods.scan, (request, call) => handlers.scan(request, call)),
     feed(service, methods.watch, (request, call) => handlers.watch(request, call)),
     unary(service, methods.status, (_, call) => handlers.status(call)),
