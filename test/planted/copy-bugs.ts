@@ -69,6 +69,14 @@ export const copyBugs: readonly PlantedBug[] = [
     expects: 'a cluster that was put back reuses no version',
   },
   {
+    name: 'a restore point lacks the runs that began after its base',
+    file: 'src/store/backup/archive/moment.js',
+    find: 'this.#addRuns(header);',
+    replace: '',
+    test: 'test/store/backup/archive/copies.test.js',
+    expects: 'a prefix comes only from the past of its store',
+  },
+  {
     name: 'a backup of a partial backup drops its omissions',
     file: 'src/store/backup/copy.js',
     find: 'inherited ?? new Omissions()',

@@ -210,7 +210,8 @@ async function completeBackup(
   const { written, committedIndex, lineage } = verified;
   const diskBytes = await trimmedBytes(ports.fileSystem, place.store);
   const liveBytes = liveBytesAfter(written.copied.liveBytes, written.removedBytes, diskBytes);
-  await written.copied.complete({ committedIndex, lineage, liveBytes });
+  const source = plan.source.location;
+  await written.copied.complete({ committedIndex, lineage, source, liveBytes });
   const isLeftover = place.start === 'leftover';
   if (liveBytes !== null && !isLeftover) return;
   try {
@@ -232,7 +233,7 @@ async function completeBackup(
 /** Copies the verified copy, since the source may have lost large values that only the copy has. */
 async function rewrite(
   ports: BackupPorts,
-  { target, pace }: CopyPlan,
+  { source: { location }, target, pace }: CopyPlan,
   folder: string,
   { copy, written: { floor, copied: earlier }, lineage }: VerifiedCopy,
 ): Promise<void> {
@@ -242,7 +243,7 @@ async function rewrite(
   const committedIndex = await fresh.verify(counts);
   copied.bypass(earlier);
   const liveBytes = await trimmedBytes(ports.fileSystem, folder);
-  await copied.complete({ committedIndex, lineage, liveBytes });
+  await copied.complete({ committedIndex, lineage, source: location, liveBytes });
 }
 
 /** Frees the space that a store reserves for writes, and measures the rest. */

@@ -27,6 +27,7 @@ import {
 } from '../../runtime/io/index.js';
 import {
   acquireFolderLock,
+  areCopies,
   completesStore,
   type FolderLock,
   isBeingFilled,
@@ -272,14 +273,20 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
 
 /** A wrong path, a stale or restored store, or a loss must not cost the only copy of a key. */
 async function refuseOtherLineage(
-  { folder, replaces, lineage }: BackupFolderOptions,
+  { fileSystem, source, folder, replaces, lineage }: BackupFolderOptions,
   files: BackgroundFiles,
 ): Promise<void> {
   if (!replaces || lineage === undefined) return;
-  const earlier = (await CopiedValues.find(files, folder))?.lineage;
-  if (earlier === undefined) return;
+  const found = await CopiedValues.find(files, folder);
+  if (found === null) return;
+  const earlier = found.lineage;
   const relation = relationOf(earlier, lineage);
-  if (relation === 'past') return;
+  if (relation === 'past') {
+    // It is in the past of a store and of its copy, until one of them replaces it.
+    if (found.source === null || !areCopies(fileSystem, source, found.source)) return;
+    const what = `holds the backup of ${found.source}, and ${source} is a copy of that store`;
+    throw invalid(folder, `${what}. If the store has moved, remove or rename its former folder`);
+  }
   if (relation === 'unrelated') {
     const [other, own] = [earlier.stores[0]?.id, lineage.stores[0]?.id];
     throw invalid(folder, `holds the backup of the store ${other}, and this is the store ${own}`);

@@ -5,6 +5,7 @@
  *   {"themis":"backup","format":1}
  *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the oldest id of the lineage
  *   {"lineage":{"stores":[...],...}}                see lineage.ts; may be absent
+ *   {"source":"/var/lib/shop"}                      the folder of that store; may be absent
  *   {"blob":4294967297,"from":"0100000001000000a1b2c3d4e5f60718"}     a line for each copy
  *   {"liveBytes":52428800,"at":1234}     see backup-size.ts; null once an update removes an entry
  *   {"complete":1234}                    the last line of a complete one, null while it changes
@@ -15,6 +16,7 @@
  * its `at` is that index. A running copy appends lines, and its completion replaces the file.
  */
 import { constants } from 'node:buffer';
+import { isAbsolute } from 'node:path';
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
 import type { BackgroundFiles } from '../../runtime/io/index.js';
 import { type BlobReference, blobOffset } from '../../storage/state/index.js';
@@ -32,10 +34,14 @@ const identityBytes = 16;
 export interface Completion {
   readonly committedIndex: number;
   readonly lineage: Lineage;
+  /** The location of the store. */
+  readonly source: string;
   readonly liveBytes: number | null;
 }
 
 export class CopiedValues {
+  /** The folder of the store, as of the last completion. Null for a cluster of nodes. */
+  source: string | null = null;
   readonly #files: BackgroundFiles;
   readonly #path: string;
   #sources = new Map<number, string>();
@@ -122,13 +128,14 @@ export class CopiedValues {
     return this.save();
   }
 
-  complete({ committedIndex, lineage, liveBytes }: Completion): Promise<void> {
+  complete({ committedIndex, lineage, source, liveBytes }: Completion): Promise<void> {
     const { stores, loss, isComplete } = lineage;
     const oldest = stores.at(-1);
     const lines = [
       header,
       ...(oldest === undefined ? [] : [{ store: oldest.id }]),
       { lineage: { stores, loss, isComplete } },
+      ...(isAbsolute(source) ? [{ source }] : []),
       ...Array.from(this.#sources, ([blob, from]) => ({ blob, from })),
       { liveBytes, at: committedIndex },
       { complete: committedIndex },
@@ -154,6 +161,7 @@ export class CopiedValues {
     let complete: string | undefined;
     for (const line of lines) {
       this.#lineage = lineageIn(line, this.#lineage);
+      if (sourceLine.test(line)) this.source = JSON.parse(line).source;
       const known = /^\{"blob":(\d+),"from":"([0-9a-f]{32})"\}$/.exec(line);
       if (known !== null) this.#sources.set(Number(known[1]), known[2] as string);
       const live = /^\{"liveBytes":(?:(\d+),"at":(\d+)\}$|null)/.exec(line);
@@ -176,6 +184,8 @@ const lineageLine = new RegExp(
   String.raw`^\{"lineage":\{"stores":\[(${storePattern}(,${storePattern})*)?\],` +
     String.raw`"loss":(null|"[0-9a-f]+"),"isComplete":(true|false)\}\}$`,
 );
+
+const sourceLine = /^\{"source":"([^"\\\p{Cc}]|\\["\\])*"\}$/u;
 
 function lineageIn(line: string, before: Lineage): Lineage {
   if (lineageLine.test(line)) return (JSON.parse(line) as { lineage: Lineage }).lineage;

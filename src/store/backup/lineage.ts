@@ -20,12 +20,15 @@ export const lineageKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from
 /** A log index for each group, by its number. Null if it was not recorded. */
 export type LogPosition = readonly number[] | null;
 
+/** The record of runs for each group, in Base64. */
+export type RunRecords = readonly (string | null)[];
+
 export interface StoreState {
   /** Hexadecimal. */
   readonly id: string;
   readonly position: LogPosition;
-  /** The record of runs for each group, in Base64. Absent if it was not recorded. */
-  readonly runs?: readonly (string | null)[] | undefined;
+  /** Absent if they were not recorded. */
+  readonly runs?: RunRecords | undefined;
 }
 
 export interface Lineage {
@@ -40,6 +43,8 @@ export interface Lineage {
 const storesMax = 64;
 /** A copy keeps so many runs of each ancestor, so that its record stays small. */
 const inheritedRunsMax = 256;
+/** An archive learns of so many runs at each open. Commands write in runs without an archive. */
+const archivedRunsMax = 16;
 
 /** Keeps the first state of each store, for the newest stores and the oldest one. */
 export function joinedStores(...lists: (readonly StoreState[])[]): StoreState[] {
@@ -91,11 +96,23 @@ export function lossId(causes: readonly (string | Uint8Array)[]): string {
 }
 
 export function lineageWrite(lineage: Lineage): TransactionOperation {
-  const newest = (text: string | null) =>
-    text && Buffer.from(runsIn(text).newest(inheritedRunsMax)).toString('base64');
+  const newest = (text: string | null) => text && textOf(runsIn(text).newest(inheritedRunsMax));
   const stores = lineage.stores.map((state) => ({ ...state, runs: state.runs?.map(newest) }));
   const value = Buffer.from(JSON.stringify({ ...lineage, stores }));
   return { type: 'put', key: lineageKey, value };
+}
+
+export function newestRuns(runs: RunRecords | null | undefined): RunRecords | undefined {
+  return runs?.map((text) => text && textOf(runsIn(text).tail(archivedRunsMax)));
+}
+
+/** Adds the result of a later `newestRuns` of the same store. */
+export function continuedRuns(runs: RunRecords, newest: RunRecords): RunRecords {
+  return newest.map((text, group) => textOf(runsIn(runs[group]).continuedBy(runsIn(text))));
+}
+
+function textOf(record: Uint8Array): string {
+  return Buffer.from(record).toString('base64');
 }
 
 function runsIn(text: string | null | undefined): Runs {

@@ -71,7 +71,7 @@ export {
   useWhileLocked,
 } from './folder/folder-lock.js';
 export { migrateInMemory, migrateReplicas } from './folder/migrations.js';
-export { lockForWriting } from './folder/shared-files.js';
+export { areCopies, lockForWriting } from './folder/shared-files.js';
 export { takeOverFolder } from './folder/take-over-folder.js';
 export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';
 export {

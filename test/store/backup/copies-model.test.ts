@@ -1,7 +1,7 @@
 /** Real stores are written, copied, put back, backed up and restored at random. */
 // long: it opens stores some hundred times
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import { open, restore, storeOf, type Themis } from '../../../src/api/database/index.js';
 import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
@@ -80,7 +80,11 @@ class CopiesModel {
   async backUp(store: ModelStore): Promise<void> {
     await this.write(store);
     const backUp = (db: Themis) => db.backup(this.#backup).then(() => 'replaced', codeOf);
-    const outcome = await this.#use(store, backUp, { readOnly: true });
+    // All stores back up from one path, as in containers, so that only their runs tell them apart.
+    const folder = `${this.#root}/mounted`;
+    renameSync(store.folder, folder);
+    const outcome = await this.#use({ ...store, folder }, backUp, { readOnly: true });
+    renameSync(folder, store.folder);
     const isPast = this.#backedUp.every((write, at) => store.writes[at] === write);
     assert.equal(outcome, isPast ? 'replaced' : 'THEMIS_FOLDER_INVALID');
     this.outcomes.add(`${outcome}`);
@@ -130,6 +134,22 @@ for (const [seed, [name, steps, options]] of forms.entries()) {
   });
 }
 
+for (const [name, , options] of forms) {
+  test(`a copy of ${name} replaces a backup only once its original is gone`, async () => {
+    const root = temporaryFolder();
+    const backUp = async (folder: string) => {
+      const db = await open(`${root}/${folder}`, options);
+      await db.put('key', folder);
+      return db.backup(`${root}/backup`).finally(() => db.close());
+    };
+    await backUp('db');
+    cpSync(`${root}/db`, `${root}/copy`, { recursive: true });
+    await assert.rejects(backUp('copy'), /is a copy of that store/);
+    renameSync(`${root}/db`, `${root}/former`);
+    await backUp('copy');
+  });
+}
+
 test('the most runs fit the smallest segment, and an open without writes logs none', async () => {
   const folder = temporaryFolder();
   const options = { segmentBytes: 64 * KiB };
@@ -155,6 +175,7 @@ test('a store that cannot read its runs reuses no version, and replaces no backu
   const db = await open(`${root}/db`);
   const version = await db.putVersioned('key', 'value');
   await db.backup(`${root}/backup`).finally(() => db.close());
+  rmSync(`${root}/db`, { recursive: true });
   const copy = await withLostRuns(() => open(`${root}/copy`));
   for (let count = 0; count < 3; count++) assert.ok((await copy.putVersioned('a', '')) > version);
   await assert.rejects(copy.backup(`${root}/backup`), { code: 'THEMIS_FOLDER_INVALID' });

@@ -85,6 +85,18 @@ export class Runs {
     return new Runs(record, this.#floorRecord);
   }
 
+  /** The last `count` runs, for `continuedBy`. */
+  tail(count: number): Uint8Array {
+    return this.record.subarray(-count * runBytes);
+  }
+
+  /** The record of a later state of this log, which ends with that tail. */
+  continuedBy(tail: Runs): Uint8Array {
+    if (tail.#last === 0) return this.record;
+    const kept = this.#runAt(tail.#field(1, 'start') - 1);
+    return Buffer.concat([this.record.subarray(0, kept * runBytes), tail.record]);
+  }
+
   /** The record for a shard that is split off. Its whole log has the newest run and its floor. */
   get recordOfSplit(): Buffer {
     return Buffer.from(this.record.subarray(-runBytes)).fill(0, fields.start, fields.floor);

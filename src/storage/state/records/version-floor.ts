@@ -40,6 +40,10 @@ export function floorOf(record: Uint8Array | undefined): number {
   return decode(record).floor;
 }
 
+export function floorSetMs(record: Uint8Array | undefined): number {
+  return decode(record).setMs;
+}
+
 export function eraOf(record: Uint8Array | undefined): number {
   const hasEra = record !== undefined && record.length >= recordBytes;
   return hasEra ? readU64(viewOf(record), eraOffset) : 0;

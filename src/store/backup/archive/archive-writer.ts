@@ -4,7 +4,13 @@ import { randomUUID } from 'node:crypto';
 import { harmless, isThemisError, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
+import {
+  floorOf,
+  floorSetMs,
+  unlessDamaged,
+  versionFloorKey,
+} from '../../../storage/state/index.js';
+import { newestRuns } from '../lineage.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt, mainBranch } from './archive-objects.js';
 import { BaseKeeper } from './base-keeper.js';
 import { listBases } from './bases.js';
@@ -342,8 +348,9 @@ export class ArchiveWriter {
       this.#dequeueUpTo(cut, true);
       this.#deps.advanced(cut.takenMs);
     };
+    const runs = newestRuns(await unlessDamaged(Promise.resolve(store.watches.runRecords?.({}))));
     const shipper = new Shipper(
-      { ...deps, record, advanced, hasBase: () => this.hasBase },
+      { ...deps, record, runs, advanced, hasBase: () => this.hasBase },
       head,
       continues,
     );
@@ -421,8 +428,11 @@ export class ArchiveWriter {
     const { store, events } = this.#deps;
     const logs = logsOf(store);
     if (await isBlank(store)) throw fenced(parent, 'has writes that this empty store lacks');
-    // Only a recovery that accepts a loss raises the version floor of a store.
-    const isRecovered = floorOf(await store.get(versionFloorKey)) > floorIn(head.header);
+    // Only a recovery that accepts a loss raises the version floor of a store. If the branch has
+    // grown since, the recovery was that of a copy.
+    const floor = await store.get(versionFloorKey);
+    const isRecovered =
+      floorOf(floor) > floorIn(head.header) && head.header.timeMs <= floorSetMs(floor);
     // A copy with every write may be the moved store. The parent's next segment disproves that.
     const succeeds = isRecovered || standing !== 'diverges';
     const replaces = succeeds ? { [parent.name]: head.fingerprint } : undefined;

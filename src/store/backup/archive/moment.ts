@@ -5,7 +5,7 @@ import type { KeyRange } from '../../../runtime/base/index.js';
 import { assert, bufferOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { BlobReference, type StoreCursor, type StoreEntry } from '../../../storage/state/index.js';
-import { joinedStores, positionOf, type StoreState } from '../lineage.js';
+import { continuedRuns, joinedStores, positionOf, type StoreState } from '../lineage.js';
 import { Omissions } from '../omissions.js';
 import type { RestoreSource } from '../restore-source.js';
 import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
@@ -179,6 +179,7 @@ export class ArchiveMoment {
         this.followsRestore = true;
         this.loss = header.restored.loss ?? this.loss;
       }
+      this.#addRuns(header);
       if (number < span.first) {
         const skip = route.skips.find((one) => one.segment === number);
         await this.#log.add(commands.subarray(0, skip?.end));
@@ -210,7 +211,18 @@ export class ArchiveMoment {
   #reach({ owner, shards }: ArchiveHeader): void {
     if (shards.length === 0) return;
     const position = positionOf(shards.map(({ group, marked }) => [group, marked ?? 0]));
-    this.stores = joinedStores([{ id: owner, position }], this.stores);
+    this.stores = joinedStores([{ ...this.#stateOf(owner), position }], this.stores);
+  }
+
+  #addRuns({ owner, runs }: ArchiveHeader): void {
+    if (runs === undefined) return;
+    const state = this.#stateOf(owner);
+    const continued = { ...state, runs: continuedRuns(state.runs ?? [], runs) };
+    this.stores = joinedStores([continued], this.stores);
+  }
+
+  #stateOf(id: string): StoreState {
+    return this.stores.find((one) => one.id === id) ?? { id, position: null };
   }
 
   #findGap({ header }: WholeSegment, atMs: number, later: readonly number[]): void {

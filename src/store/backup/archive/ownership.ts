@@ -85,6 +85,7 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
       ...course,
       owner,
       folder: undefined,
+      runs: undefined,
       writer: 'restore',
       term: 0,
       dueMs: 0,

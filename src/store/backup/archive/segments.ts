@@ -15,6 +15,7 @@
  */
 import { limits } from '../../../runtime/config/index.js';
 import { floorOf } from '../../../storage/state/index.js';
+import type { RunRecords } from '../lineage.js';
 import type { ObjectWrite } from './archive-objects.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
 import type { HistoryPoint } from './history.js';
@@ -44,6 +45,8 @@ export interface ArchiveHeader extends Timeline {
   readonly restored?:
     | { readonly timeMs: number; readonly segment: number; readonly loss?: string | null }
     | undefined;
+  /** In a writer's first segment: the `newestRuns` of the store (lineage.ts). */
+  readonly runs?: RunRecords | undefined;
   /** A random id for each ArchiveWriter. `term` is the metadata leader's term in a cluster. */
   readonly writer: string;
   readonly term: number;

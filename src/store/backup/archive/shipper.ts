@@ -47,6 +47,7 @@ export interface ShipperDeps {
   readonly hasBase: () => boolean;
   readonly author: Pick<ArchiveHeader, 'owner' | 'folder' | 'writer' | 'term'>;
   readonly retentionMs: number;
+  readonly runs: ArchiveHeader['runs'];
   /** Null if the store has never left the branch `main`. */
   readonly record: BranchRecord | null;
   /** Called for each object that is durable. */
@@ -85,6 +86,7 @@ export class Shipper {
   #floor: string | null;
   #unused: ArchiveHeader['unused'];
   #fork: ArchiveHeader['fork'];
+  #runs: ArchiveHeader['runs'];
   readonly #commands = new ReusedBytes();
   readonly #sealed = new ReusedBytes();
   #moments: { timeMs: number; end: number }[] = [];
@@ -93,6 +95,7 @@ export class Shipper {
   constructor(deps: ShipperDeps, head: ArchiveSegment | null, continues: boolean) {
     const continued = continues ? head?.header : undefined;
     this.#deps = deps;
+    this.#runs = deps.runs;
     this.head = head;
     this.chain = continued?.chain ?? (head?.number ?? 0) + 1;
     this.origin = continued?.origin;
@@ -180,6 +183,7 @@ export class Shipper {
       ...author,
       ...must(this.line, 'a chain begins with a moment'),
       fork: this.#fork,
+      runs: this.#runs,
       fenced: head?.header.fenced ?? [],
       chain,
       origin,
@@ -204,6 +208,7 @@ export class Shipper {
     });
     if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
     this.head = written;
+    this.#runs = undefined;
     histories.shipped(written);
     shipped(this.#commands.length);
     this.#commands.clear();

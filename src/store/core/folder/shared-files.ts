@@ -19,6 +19,7 @@ import {
   leadsElsewhere,
   linkOwnerName,
   markFolder,
+  readSmallFile,
   replaceByCopy,
   systemFailure,
   unlessRefused,
@@ -34,6 +35,7 @@ import {
 import {
   auditFileName,
   completesStore,
+  identityName,
   isEmptyFolder,
   isNameOfData,
   isNodeName,
@@ -104,6 +106,17 @@ export function takeOverLinks(files: OwnerFiles, directory: string): string[] {
 export function nodeFoldersIn(fileSystem: FileSystem, directory: string): string[] {
   const names = unlessRefused(() => fileSystem.list(directory)) ?? [];
   return names.filter(isNodeName).map((name) => `${directory}/${name}`);
+}
+
+/** Whether two different folders hold the same store or node. */
+export function areCopies(fileSystem: FileSystem, one: string, other: string): boolean {
+  if (isSameFolder(fileSystem, one, other)) return false;
+  return [identityName, `node-1/${identityName}`].some((name) => {
+    const [own, its] = [one, other].map((folder) => {
+      return unlessRefused(() => readSmallFile(fileSystem, `${folder}/${name}`));
+    });
+    return own && its && own.equals(its);
+  });
 }
 
 /** The other folders, as far as they are visible, that own a linked subfolder of this one. */

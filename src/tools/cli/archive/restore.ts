@@ -111,7 +111,7 @@ function workFor(
   return async (target, options) => {
     if (range?.gte !== undefined && typeof target !== 'string') {
       await refuseCollections(target, range.gte);
-      await refuseForeign(point, target);
+      await refuseForeign(point, target, context.settings.text('branch') !== null);
     }
     return restoreFrom(source, target, { ...options, ...own, isDryRun });
   };
@@ -133,9 +133,19 @@ async function refuseCollections(target: Themis, prefix: Uint8Array): Promise<vo
   }
 }
 
-async function refuseForeign({ source }: RestorePoint, target: Themis): Promise<void> {
+/** A store that has accepted a loss may take back the lost writes. */
+async function refuseForeign(point: RestorePoint, target: Themis, isNamed: boolean) {
+  const { source, timeMs, branch } = point;
   const own = await sourceOfStore(storeOf(target), target.location).lineage();
-  if (relationOf(await source.lineage(), own) !== 'unrelated') return;
+  const relation = relationOf(await source.lineage(), own);
+  if (relation === 'ahead' && !isNamed) {
+    const message =
+      `The restore point ${timeText(timeMs)} is not in the past of ${target.location}: a copy ` +
+      'wrote it, or the store was rolled back; nothing was written. See "themis archive status". ' +
+      `To take those keys anyway, give --branch ${branch ?? 'main'}.`;
+    throw new ThemisError('THEMIS_ARCHIVE_AMBIGUOUS', message);
+  }
+  if (relation !== 'unrelated') return;
   const message =
     `${source.location} is not the archive of ${target.location}, or of a store that it was ` +
     'restored from; nothing was written. Check both. To bring keys into another store, restore ' +

@@ -5,13 +5,8 @@
 import { join } from 'node:path';
 import type { NodeOptions } from '../../../cluster/member/index.js';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import {
-  type FileSystem,
-  isSameFolder,
-  readSmallFile,
-  unlessRefused,
-} from '../../../runtime/io/index.js';
-import { identityName } from '../../../store/core/index.js';
+import type { FileSystem } from '../../../runtime/io/index.js';
+import { areCopies } from '../../../store/core/index.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
 
@@ -67,12 +62,8 @@ export function refuseCopyBeside(fileSystem: FileSystem, start: NodeOptions): vo
     return;
   }
   const { dir: original, advertise, listen } = last;
-  if (typeof original !== 'string' || isSameFolder(fileSystem, original, directory)) return;
+  if (typeof original !== 'string' || !areCopies(fileSystem, original, directory)) return;
   if ((start.advertise ?? start.listen) === (advertise ?? listen)) return;
-  const [own, other] = [directory, original].map((folder) => {
-    return unlessRefused(() => readSmallFile(fileSystem, join(folder, identityName)));
-  });
-  if (!own || !other || !own.equals(other)) return;
   const message =
     `${directory} is a copy of the node in ${original}, and would take its place in the cluster. ` +
     'To make a cluster of its own, run "themis cluster recover" on the copy. ' +

@@ -15,6 +15,7 @@ import {
   sourceOfStore,
 } from '../../../../src/store/backup/index.js';
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
+import { runCli } from '../../../tools/cli/spawn-cli.js';
 import {
   bytes,
   codeFrom,
@@ -300,7 +301,7 @@ test('a recovery that accepts a loss replaces those that it gave up, unless they
     for (const value of '123') await givenUp.store.put(bytes('lost'), bytes(value));
     const timeMs = await givenUp.step();
     const recovered = await openAnyStore(validateOptions(at('copy'), small));
-    await skipLostVersions(recovered, Date.now()).finally(() => recovered.close());
+    await skipLostVersions(recovered, timeMs).finally(() => recovered.close());
     const survivor = await Stepped.open(at('copy'), { archive }, {}, timeMs);
     const { loss } = await sourceOfStore(survivor.store, '').lineage();
     await survivor.close();
@@ -313,6 +314,44 @@ test('a recovery that accepts a loss replaces those that it gave up, unless they
     await givenUp.store.put(bytes('late'), bytes('1'));
     await givenUp.close();
     assert.equal(await stateAt(archive, null), { late: '1', lost: '3' });
+  }));
+
+test('a recovered copy replaces no store that has run since the recovery', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const original = await withCopy(at);
+    const recovered = await openAnyStore(validateOptions(at('copy'), small));
+    await skipLostVersions(recovered, await original.step()).finally(() => recovered.close());
+    await original.store.put(bytes('n'), bytes('1'));
+    const timeMs = await original.step();
+    await original.close();
+    const copy = await Stepped.open(at('copy'), { archive }, {}, timeMs);
+    await copy.store.put(bytes('n'), bytes('rehearsal'));
+    await copy.close();
+    assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+  }));
+
+test('a prefix comes only from the past of its store, unless the branch is named', () =>
+  inFolder(async (at) => {
+    const write = async (folder: string, values: string, archive?: string) => {
+      const db = await open(at(folder), { archive, segmentBytes: 8 * MiB });
+      for (const value of values) await db.put('n', value);
+      await db.close();
+    };
+    const restoreInto = async (folder: string, ...flags: string[]) => {
+      const words = ['restore', 'archive', '--dir', folder, '--prefix', 'n', '--dry-run', ...flags];
+      const { out, err } = await runCli(words, { cwd: at('') });
+      return (out + err).replace(/\s+/g, ' ');
+    };
+    await write('db', '1', at('archive'));
+    copyUnseen(at('db'), at('copy'));
+    // The copy continues the branch without a new base, and the original passes its log index.
+    await write('copy', '2', at('archive'));
+    rmSync(at('db/archive.json'));
+    await write('db', '3456789');
+    assert.match(await restoreInto('copy'), 'dry run');
+    assert.match(await restoreInto('db'), 'is not in the past');
+    assert.match(await restoreInto('db', '--branch', 'main'), 'dry run');
   }));
 
 test('a store from the archive replaces only the backups up to its restore point', () =>
