@@ -299,6 +299,22 @@ export const commits: Topic = {
     assert.equal(await db.commit([add(a), add(b)], { signal }), { sums: [3, 3] });
   },
 
+  'a hook cannot move a write away from the key that decided it': async ({ db, prefix }) => {
+    const sublevel = db.sublevel<string, number>(`${prefix}lower`, { valueEncoding: 'json' });
+    sublevel.hooks.prewrite.add((operation) => {
+      operation.key = operation.key.toLowerCase();
+    });
+    await db.commit([{ type: 'put', sublevel, key: 'N', value: 50 }]);
+    for (const call of [
+      () => db.commit([{ type: 'put', sublevel, key: 'N', value: 1, ifAbsent: true }]),
+      () => db.commit([{ type: 'increment', sublevel, key: 'N', max: 10 }]),
+      () => sublevel.increment('N'),
+    ]) {
+      await refused('LEVEL_HOOK_ERROR', call());
+    }
+    assert.is(await sublevel.increment('n'), 51);
+  },
+
   'hooks and listeners see puts of the sums, and nothing of a refusal': async ({ db, prefix }) => {
     const sublevel = db.sublevel<string, number>(`${prefix}hooked`, { valueEncoding: 'json' });
     const copies = db.sublevel<string, number>(`${prefix}copies`, { valueEncoding: 'json' });

@@ -19,6 +19,7 @@ import {
   abortable,
   callOptions,
   isHooked,
+  isOfItsKey,
   keptKey,
   keptValue,
   noFences,
@@ -112,7 +113,8 @@ export class CommitCall {
       }
       const given = must(hooked[at], 'each part has its operation')();
       const own = part.type === 'increment' ? counterPut(part, given, sums[at], decided) : given;
-      return tx.in(part.level).batch([own] as TransactionBatch<unknown, unknown>);
+      const marked = { ...own, [isOfItsKey]: part.type === 'increment' || part.version !== null };
+      return tx.in(part.level).batch([marked] as TransactionBatch<unknown, unknown>);
     });
     await Promise.all(writes);
     return outcome;

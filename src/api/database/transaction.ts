@@ -37,6 +37,7 @@ import {
   callOptions,
   incrementRefused,
   isHooked,
+  isOfItsKey,
   keptKey,
   levelIn,
   type OptionalBounds,
@@ -436,7 +437,7 @@ export class Transaction<K = string, V = string> {
       stored === undefined || (isTimed && this.#attempt.expiryOf(increment.key) === undefined);
     await this.#run.writes.write(
       this.#level as AnyLevel,
-      [{ type: 'put', key: key(), value: asValue(planned.sum) }],
+      [{ type: 'put', key: key(), value: asValue(planned.sum), [isOfItsKey]: true }],
       takesExpiry ? options : this.#keepingExpiry(increment.key, untimed),
       callOptions.increment,
       call,

@@ -22,8 +22,12 @@ import {
 /** The operations for the event `write`, by the levels that have listeners. */
 export type WriteEvents = Map<AnyLevel, object[]>;
 
+/** Marks an operation that was decided by the stored value of its key. No hook may move it. */
+export const isOfItsKey = Symbol('isOfItsKey');
+
 /** An operation as hooks see it, and may change it. */
 interface OpenOperation {
+  readonly [isOfItsKey]?: boolean;
   type?: unknown;
   key?: unknown;
   value?: unknown;
@@ -81,6 +85,7 @@ class LevelPass {
       if (hook.noop) return this.#encodedOwn(operation);
       // A hook may change every field but these two.
       const { type, sublevel } = operation;
+      const readKey = operation[isOfItsKey] ? Buffer.from(encodedKey(operation)) : null;
       try {
         hook.run(operation, batch);
       } catch (error) {
@@ -93,7 +98,9 @@ class LevelPass {
       const changed = { ...operation, type };
       // A listener may pass the operation to `batch`, which refuses `sublevel: undefined`.
       if (changed.sublevel !== sublevel) changed.sublevel = sublevel ?? null;
-      return this.#encodedOwn(this.#checked(changed));
+      const checked = this.#checked(changed);
+      if (readKey?.equals(encodedKey(checked)) === false) throw movedByHook();
+      return this.#encodedOwn(checked);
     });
     return added.length === 0 ? own : [...own, ...added.map((one) => this.#encoded(one))];
   }
@@ -124,7 +131,7 @@ class LevelPass {
     const level = this.#level;
     const named = levelIn(level, operation);
     const isPut = operation.type === 'put';
-    let key = bytesOf((operation.keyEncoding as AnyEncoding).encode(operation.key));
+    let key = encodedKey(operation);
     const value = isPut
       ? bytesOf((operation.valueEncoding as AnyEncoding).encode(operation.value))
       : undefined;
@@ -145,6 +152,17 @@ class LevelPass {
     }
     return operation;
   }
+}
+
+function encodedKey({ key, keyEncoding }: OpenOperation): Uint8Array {
+  return bytesOf((keyEncoding as AnyEncoding).encode(key));
+}
+
+function movedByHook(): ThemisError {
+  const message =
+    'A prewrite hook changed the key of an increment, or of a condition in a commit, which has ' +
+    'read the given key. Nothing was written; give the key as the hook would make it.';
+  return new ThemisError('LEVEL_HOOK_ERROR', message);
 }
 
 /** An operation of the event `write`; a level `above` that of the operation gets it encoded. */

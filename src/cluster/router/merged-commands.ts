@@ -8,7 +8,12 @@
  *
  * Invariant: a command gets no error that another command has caused.
  */
-import { nameOf, type Reads, type Transactions } from '../../protocols/transaction/index.js';
+import {
+  isRefused,
+  nameOf,
+  type Reads,
+  type Transactions,
+} from '../../protocols/transaction/index.js';
 import { codeOf, Deferred, groupBy, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Clock, type Timers, within } from '../../runtime/io/index.js';
@@ -107,9 +112,14 @@ export class MergedCommands {
     const watched: Transactions = {
       close: () => transactions.close(),
       run: (work, budget) => {
-        const commit: typeof work.commit = (attempt) => {
+        const commit: typeof work.commit = async (attempt) => {
           isSent = true;
-          return work.commit(attempt);
+          try {
+            await work.commit(attempt);
+          } catch (error) {
+            isSent = !isRefused(error);
+            throw error;
+          }
         };
         const run: typeof work.run = (attempt) => {
           if (attempts++ > 0) this.#turnsLeft = groupsWithTurns;

@@ -351,6 +351,34 @@ test('the commits of three clients over shards share transactions, which seldom 
     assert.ok(conflicts <= commits / 10, `${conflicts} conflicts`);
   }));
 
+test('a lease that ends during a conflict fails no commit of its group', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const operations = Array.from({ length: 12 }, (_, at) => add(`count${at}`, 1));
+    const lease = cluster.wait(cluster.db.lease('l'));
+    const { run } = TransactionRunner.prototype;
+    let commits = 0;
+    // The first commit runs alone. That of the group is refused, and the lease ends meanwhile.
+    const refusing: typeof run = function (this: TransactionRunner, work, budget) {
+      const commit: typeof work.commit = async (attempt) => {
+        if (++commits !== 2) return work.commit(attempt);
+        await lease.release();
+        attempt.runAgain();
+        return work.commit(attempt);
+      };
+      return run.call(this, { ...work, commit }, budget) as never;
+    };
+    TransactionRunner.prototype.run = refusing;
+    const calls = Array.from({ length: 9 }, (_, at) => {
+      return outcomeOf(cluster.db.commit(operations, at === 4 ? { lease } : {}));
+    });
+    try {
+      assert.equal(cluster.wait(Promise.all(calls))[4], 'THEMIS_FENCED');
+    } finally {
+      TransactionRunner.prototype.run = run;
+    }
+    assert.equal(cluster.wait(cluster.db.get('count0')), '8');
+  }));
+
 test('an aborted commit leaves its group, and the others still share one transaction', () =>
   DirectedCluster.with(1, (cluster) => {
     const operations = Array.from({ length: 12 }, (_, at) => add(`count${at}`, 1));
