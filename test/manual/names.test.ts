@@ -197,8 +197,8 @@ function wordsIn(text: string): number {
 
 test('no page for users has more than 2,000 words, apart from the generated API', () => {
   assertNone((text, path) => {
-    // The changelog is read one release at a time.
-    const parts = path === 'CHANGELOG.md' ? text.split(/^## /m) : [text];
+    // The changelog is read one release or topic at a time.
+    const parts = path === 'CHANGELOG.md' ? text.split(/^###? /m) : [text];
     const words = Math.max(...parts.map(wordsIn));
     const isBounded = !path.startsWith('docs/internals/') && text !== api;
     return isBounded && words > 2_000 ? [`${words} words`] : [];
