@@ -56,7 +56,7 @@ test('a page of an index takes one call to its leader, and one to its witness', 
   });
 });
 
-test('the put and the update of a record take two round trips', () =>
+test('the put of a record takes one round trip, and its update two', () =>
   DirectedCluster.with(1, (cluster) => {
     const opened = cluster.wait(openCollection(cluster.db, 'items', { key: ['id'] }));
     const items = opened as Collection<{ id: number }, [number], Record<string, never>>;
@@ -70,7 +70,7 @@ test('the put and the update of a record take two round trips', () =>
     for (const { address } of cluster.machines) cluster.land.delay('client', address, lateMs);
     const put = roundTripsOf(() => items.put({ id: 1 }));
     const update = roundTripsOf(() => items.update([1], (item) => item));
-    assert.equal({ put, update }, { put: 2, update: 2 });
+    assert.equal({ put, update }, { put: 1, update: 2 });
   }));
 
 test('the save of a record takes one round of the log: a sync at each node', async () => {

@@ -40,9 +40,12 @@ const checks: Record<string, (db: Themis) => Promise<void>> = {
       assert.equal([(await db.get('n'))?.length, await db.get('large')], [20, large]);
       await db.clear({ prefix: 'key' });
       await (await db.lease('lock')).release();
-      await Promise.all([db.takeSnapshot(), db.health(), db.scrub(), db.metrics(), db.close()]);
+      await Promise.all([db.takeSnapshot(), db.health(), db.metrics()]);
     };
     assert.is(await soon(calls()), 'ok');
+    // Background work rests by the real clock, so no number of turns bounds it.
+    await db.scrub();
+    assert.is(await soon(db.close()), 'ok');
   },
 
   'a sublevel opens while microtasks are faked, as Jest and Sinon do': async (db) => {
