@@ -43,6 +43,12 @@ const durability: readonly ChaosBug[] = [
     checks: ['counters'],
   },
   {
+    name: 'chaos: meters: a commit whose answer was lost is refused for its own event',
+    ...repeatedCommand,
+    words: 'connection-resets --workloads meters',
+    checks: ['meters'],
+  },
+  {
     name: 'chaos: a split leaves the last writes behind',
     file: 'src/cluster/member/directory/slot-mover.js',
     find: 'await this.#copyRest(from, to, slots, { upTo, last });',

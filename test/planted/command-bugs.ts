@@ -45,6 +45,14 @@ export const commandBugs: readonly PlantedBug[] = [
     expects: 'a refusal waits for the commit',
   },
   {
+    name: 'meters: a commit ignores the limit of its counter',
+    file: 'src/store/writes/steps.js',
+    find: ' || planned.sum > step.max',
+    replace: '',
+    test: 'test/tools/chaos/anomalies.test.js',
+    expects: 'on a sound store each workload gets its evidence',
+  },
+  {
     name: 'a waiting command is proposed after its session was closed',
     file: leader,
     find: 'throw writeConflict();',

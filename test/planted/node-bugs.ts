@@ -38,6 +38,17 @@ export const nodeBugs: readonly SimulatedBug[] = [
     edits: [repeatedCommand],
   },
   {
+    name: 'meters: commits that share a transaction miss the sums of each other',
+    profile: 'nodes',
+    edits: [
+      {
+        file: 'src/store/writes/command-transaction.js',
+        find: 'this.#written.set(name, this.#asStored(operation));',
+        replace: '',
+      },
+    ],
+  },
+  {
     name: 'a get misses a proposed write that a read of several shards has seen',
     profile: 'reads',
     edits: [

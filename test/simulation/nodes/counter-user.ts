@@ -1,4 +1,4 @@
-/** The workload `counters` of chaos in simulated client processes, and its verdict. */
+/** The workloads `counters` and `meters` of chaos in simulated clients, and their verdicts. */
 
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { Themis } from '../../../src/api/database/index.js';
@@ -9,6 +9,13 @@ import {
   findWrongSums,
   incrementCounter,
 } from '../../../src/tools/chaos/workloads/counters.js';
+import {
+  findWrongMeters,
+  type MeterClient,
+  type MeterEntry,
+  meterEvent,
+  storedMeters,
+} from '../../../src/tools/chaos/workloads/meters.js';
 import type { TimedCall } from '../../../src/tools/chaos/workloads/workload.js';
 import { isAbort, rangeOf } from '../../../src/tools/checker/index.js';
 import type { Scheduler } from '../scheduler.js';
@@ -19,11 +26,15 @@ export interface CounterDeps {
   readonly random: RandomStream;
   /** Shared by the users of all processes. Its length orders the events of one virtual time. */
   readonly increments: CounterEntry[];
+  /** The same for commits. */
+  readonly metered: MeterEntry[];
   readonly fail: (error: unknown) => void;
 }
 
 const generationMs = 2_000;
-const thinkMsMax = 150;
+const thinkMsMax = 90;
+/** After the keys of EngineClient, whose scans read only the first entries of the store. */
+const prefix = 'usage/';
 /** So that a lost answer meets other commands of its session. */
 const callsAtOnce = 3;
 
@@ -33,6 +44,7 @@ export class CounterUser {
   readonly #dbs = new WeakMap<ClientStore, Promise<Themis>>();
   #running = new Set<object>();
   #isStopped = false;
+  #lastMetered: MeterEntry | undefined;
 
   constructor(deps: CounterDeps, process: UserProcess) {
     this.#deps = deps;
@@ -54,9 +66,12 @@ export class CounterUser {
   }
 
   async check(store: ClientStore): Promise<void> {
-    const stored = await (await this.#dbOf(store)).iterator(rangeOf('counter/')).all();
+    const db = await this.#dbOf(store);
+    const stored = await db.iterator(rangeOf('counter/')).all();
     const [wrong] = findWrongSums(this.#deps.increments, new Map(stored));
     if (wrong !== undefined) throw new Error(`counters: ${wrong}`);
+    const [wrongMeter] = findWrongMeters(this.#deps.metered, await storedMeters(db, prefix));
+    if (wrongMeter !== undefined) throw new Error(`meters: ${wrongMeter}`);
   }
 
   #plan(): void {
@@ -77,16 +92,29 @@ export class CounterUser {
   async #call(store: ClientStore): Promise<void> {
     const { scheduler, random, increments } = this.#deps;
     const db = await this.#dbOf(store);
+    const generation = () => Math.floor(scheduler.nowMs / generationMs);
+    if (random.chance(0.4)) return this.#meter(db, generation);
     const increment = (key: string): Promise<TimedCall<number>> =>
       db.increment(key).then((value) => ({ kind: 'done', value }), failedCall);
     const client = {
       random,
-      generation: () => Math.floor(scheduler.nowMs / generationMs),
+      generation,
       now: () => increments.length,
       record: (entry: CounterEntry) => void increments.push(entry),
       increment,
     };
     await incrementCounter(client, `${increments.length}`);
+  }
+
+  async #meter(db: Themis, generation: () => number): Promise<void> {
+    const { random, metered } = this.#deps;
+    const client: MeterClient = {
+      ...{ db, prefix, random, generation },
+      now: () => metered.length,
+      record: (entry) => void metered.push(entry),
+      call: (commit) => commit().then((value) => ({ kind: 'done', value }), failedCommit),
+    };
+    this.#lastMetered = await meterEvent(client, `${metered.length}`, this.#lastMetered);
   }
 
   #dbOf(store: ClientStore): Promise<Themis> {
@@ -96,7 +124,13 @@ export class CounterUser {
   }
 }
 
-function failedCall(error: unknown): TimedCall<number> {
+/** A commit over several shards has the deadline of a transaction. */
+function failedCommit(error: unknown): TimedCall<never> {
+  const code = codeOf(error);
+  return code === 'THEMIS_DEADLINE_EXCEEDED' ? { kind: 'unknown', code } : failedCall(error);
+}
+
+function failedCall(error: unknown): TimedCall<never> {
   const code = codeOf(error);
   if (isAbort(error)) return { kind: 'refused', code: code ?? null };
   if (code === 'THEMIS_OUTCOME_UNKNOWN' || code === 'THEMIS_CLOSED')

@@ -57,6 +57,7 @@ export class IsolationHistory {
     const number = this.#clients++;
     return new ApiClient({
       ...{ db, number, seat, protocol, pause },
+      commit: (operations) => db.commit(operations),
       random: random.stream(`calls ${number}`),
       now: () => this.#ticks++,
       generation: () => {

@@ -111,6 +111,7 @@ export class NodesSimulation {
       recorder: this.#recorder,
       isolation: new IsolationHistory({ ...run, protocol: swarm.protocol ?? 'two-phase' }),
       increments: [],
+      metered: [],
       keys: this.#keys,
       nextProcess: () => this.#processes++,
       answered: () => {

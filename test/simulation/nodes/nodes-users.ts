@@ -3,6 +3,7 @@
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { Random } from '../../../src/runtime/io/index.js';
 import type { CounterEntry } from '../../../src/tools/chaos/workloads/counters.js';
+import type { MeterEntry } from '../../../src/tools/chaos/workloads/meters.js';
 import type {
   HistoryRecorder,
   KeyValueInput,
@@ -33,6 +34,7 @@ export interface UsersDeps {
   readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
   readonly isolation: IsolationHistory;
   readonly increments: CounterEntry[];
+  readonly metered: MeterEntry[];
   readonly keys: readonly string[];
   readonly nextProcess: () => number;
   readonly answered: () => void;

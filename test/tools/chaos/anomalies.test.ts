@@ -56,7 +56,7 @@ function played(name: WorkloadName, steps: number, methodsOf = (_: AnyWorker): o
 const unknownOutcome = () => Promise.reject(new ThemisError('THEMIS_OUTCOME_UNKNOWN', 'Lost.'));
 
 test('on a sound store each workload gets its evidence, and finds no violation', async () => {
-  for (const name of ['skew', 'scans', 'pages', 'leases', 'counters'] as const) {
+  for (const name of ['skew', 'scans', 'pages', 'leases', 'counters', 'meters'] as const) {
     const { violations, lacking } = await played(name, 48);
     assert.equal([violations, lacking], [[], []], name);
   }

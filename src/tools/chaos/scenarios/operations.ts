@@ -167,6 +167,7 @@ export const operationScenarios: readonly ChaosScenario[] = [
       'skew',
       'scans',
       'pages',
+      'meters',
     ],
   },
   {

@@ -10,10 +10,11 @@ import { expiry } from './expiry.js';
 import type { KeyRecorder } from './key-recorder.js';
 import { leaseBeforeCommit, leases } from './leases.js';
 import { bank, lists, watch } from './lists-and-bank.js';
+import { meterPrefix, meters } from './meters.js';
 import { overwrites } from './overwrites.js';
 import { pages } from './pages.js';
 import { queue, queuePrefix } from './queue.js';
-import { recordedKeys } from './recorded-keys.js';
+import { recordedCommit, recordedKeys } from './recorded-keys.js';
 import { everyRead, everyWrite } from './register-calls.js';
 import { keepCalling, registers, writeRegisters } from './registers.js';
 import { sagas } from './sagas.js';
@@ -44,6 +45,7 @@ export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   scans,
   pages,
   counters,
+  meters,
 };
 
 /** The calls at which a fault aims, and the workload that judges them. */
@@ -81,10 +83,18 @@ export function placeIn(
 ): WorkloadContext {
   const generation = () => Math.floor((machineMs() - originMs) / generationMs);
   const keys = recordedKeys(db.sublevel(name), history);
-  return { db, keys, name, protocol, nodesClock, history, generation };
+  // The clients of an upgrade are of the previous release.
+  const commit = 'commit' in db ? recordedCommit(db, name, history) : null;
+  return { db, keys, commit, name, protocol, nodesClock, history, generation };
 }
 
 /** Every key of a run begins with one of these. */
 export function prefixesOfRun(name: string): string[] {
-  return [`!${name}!`, ...collectionPrefixes(name), queuePrefix(name), counterPrefix(name)];
+  return [
+    `!${name}!`,
+    ...collectionPrefixes(name),
+    queuePrefix(name),
+    counterPrefix(name),
+    meterPrefix(name),
+  ];
 }

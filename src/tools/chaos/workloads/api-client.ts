@@ -28,11 +28,14 @@ import {
   shuffled,
   storeReads,
   type WantedKeys,
+  type WorkloadCommit,
   type WorkloadKeys,
+  type WorkloadOperation,
 } from './reads.js';
 
 export interface ApiClientDeps extends ReadDeps {
   readonly db: WorkloadKeys;
+  readonly commit: WorkloadCommit | null;
   /** Unique in a run, also over restarts. */
   readonly number: number;
   /** Client slot, kept across restarts. Seats 0 and 1 each write one list without reading it. */
@@ -56,7 +59,7 @@ const accounts: WantedKeys = {
   range: rangeOf('bank/'),
 };
 /** Weights of the two workloads in `#call`. */
-const [listCalls, bankCalls] = [13, 3];
+const [listCalls, bankCalls] = [14, 3];
 const valuesOfClient = 1_000_000;
 const budget = { timeoutMs: 10_000, attemptsMax: 20 };
 
@@ -92,7 +95,8 @@ export class ApiClient {
     if (kind < 10) return this.#get();
     if (kind < 11) return this.#conditional();
     if (kind < 13) return this.#blind();
-    return kind < 15 ? this.#transfer() : this.#audit();
+    if (kind < 14) return this.#commit();
+    return kind < 16 ? this.#transfer() : this.#audit();
   }
 
   /** The last reads of a run: all lists up to a generation, and the bank. Rejects on failure. */
@@ -166,9 +170,7 @@ export class ApiClient {
       const puts = [];
       for (const append of appends) {
         const { key } = append;
-        const entry = await db.getEntry(key);
-        const { step } = readOf(key, new Map(entry === undefined ? [] : [[key, entry.value]]));
-        const condition = entry === undefined ? { ifAbsent: true } : { ifVersion: entry.version };
+        const { step, condition } = await readVersioned(db, key);
         puts.push({ key, value: [...step.list, append.value].join(' '), condition });
         steps.push(step, append);
       }
@@ -181,6 +183,29 @@ export class ApiClient {
         );
       }
       return { steps, torn: [] };
+    });
+  }
+
+  /** Appends to one fixed list, if both still have the versions that were read. */
+  async #commit(): Promise<void> {
+    const { db, commit, random } = this.#deps;
+    if (commit === null) return this.#conditional();
+    const fixed = this.#lists().shared.filter((list) => !isMoving(list));
+    const append = this.#append(this.#pick(fixed));
+    await this.#perform('commit', [append], async () => {
+      const steps: ListStep[] = [];
+      const operations: WorkloadOperation[] = [];
+      for (const key of shuffled(fixed, random)) {
+        const { step, condition } = await readVersioned(db, key);
+        const value = [...step.list, append.value].join(' ');
+        const own =
+          key === append.key ? ({ type: 'put', value } as const) : ({ type: 'check' } as const);
+        operations.push({ ...own, key, ...condition });
+        steps.push(step);
+      }
+      await this.#deps.pause();
+      await commit(operations);
+      return { steps: [...steps, append], torn: [] };
     });
   }
 
@@ -274,6 +299,13 @@ export class ApiClient {
   #pick<T>(items: readonly T[]): T {
     return must(items[this.#deps.random.below(items.length)], 'there is a choice');
   }
+}
+
+/** Reads a fixed list, with the condition that it is unchanged. */
+async function readVersioned(db: WorkloadKeys, key: string) {
+  const entry = await db.getEntry(key);
+  const { step } = readOf(key, new Map(entry === undefined ? [] : [[key, entry.value]]));
+  return { step, condition: entry ? { ifVersion: entry.version } : ({ ifAbsent: true } as const) };
 }
 
 function readsOf(lists: readonly string[], entries: FoundEntries): Performed {

@@ -9,6 +9,16 @@ import type { FoundEntries, ListWrite, PrefixRange } from '../../checker/index.j
 
 export type WorkloadWrite = ListWrite & Lifetime;
 
+/** A put or a check in `db.commit`. */
+export type WorkloadOperation = { readonly key: string } & (
+  | { readonly type: 'put'; readonly value: string }
+  | { readonly type: 'check' }
+) &
+  ({ readonly ifAbsent: true } | { readonly ifVersion: number });
+
+/** `db.commit` for the keys of a WorkloadKeys. */
+export type WorkloadCommit = (operations: readonly WorkloadOperation[]) => Promise<unknown>;
+
 /** A store, or a sublevel of one. */
 export interface WorkloadKeys
   extends Pick<Themis, 'get' | 'getMany' | 'getEntry' | 'getStream' | 'has' | 'stat' | 'count'>,

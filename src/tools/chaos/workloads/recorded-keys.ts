@@ -1,11 +1,11 @@
 /** The keys of a run behind a recorder, so that the history has every write of every workload. */
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Transaction, TransactionOptions } from '../../../api/database/index.js';
+import type { Themis, Transaction, TransactionOptions } from '../../../api/database/index.js';
 import type { Lifetime } from '../../../store/writes/index.js';
 import type { KeyChange } from '../../checker/index.js';
 import { type KeyRecorder, keyChange, shortened } from './key-recorder.js';
-import type { WorkloadKeys, WorkloadWrite } from './reads.js';
+import type { WorkloadCommit, WorkloadKeys, WorkloadWrite } from './reads.js';
 
 type RecordingCall = <T>(changes: readonly KeyChange[], call: () => Promise<T>) => Promise<T>;
 
@@ -52,6 +52,16 @@ export function recordedKeys(keys: WorkloadKeys, history: KeyRecorder): Workload
         }, options),
       ),
   });
+}
+
+/** Commits keys of the sublevel `name`. */
+export function recordedCommit(db: Themis, name: string, history: KeyRecorder): WorkloadCommit {
+  const sublevel = db.sublevel(name);
+  return (operations) => {
+    const puts = operations.filter((one) => one.type === 'put');
+    const changes = puts.map(({ key, value }) => keyChange(key, value));
+    return history.write(changes, () => db.commit(operations.map((one) => ({ ...one, sublevel }))));
+  };
 }
 
 /** Passes on exactly the caller's arguments: a call without options takes a faster path. */

@@ -1,12 +1,12 @@
 /** Each kind of read and write of the public API, as an operation on one register. */
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { codeOf } from '../../../runtime/base/index.js';
+import { codeOf, must } from '../../../runtime/base/index.js';
 import { type KeyValueInput, type KeyValueOutput, rangeOf } from '../../checker/index.js';
 import { storeReads } from './reads.js';
 import type { WorkloadWorker } from './workload.js';
 
-type CallingWorker = Pick<WorkloadWorker<never>, 'keys' | 'protocol' | 'random'>;
+type CallingWorker = Pick<WorkloadWorker<never>, 'keys' | 'commit' | 'protocol' | 'random'>;
 export type RegisterCall = readonly [input: KeyValueInput, perform: () => Promise<KeyValueOutput>];
 
 /** A get, a put, a delete and a compare-and-set. */
@@ -53,7 +53,7 @@ export function everyRead(worker: CallingWorker, key: string): RegisterCall[] {
 
 /** Without `clear`, which is not atomic. */
 export function everyWrite(worker: CallingWorker, key: string, value: string): RegisterCall[] {
-  const { keys } = worker;
+  const { keys, commit } = worker;
   const { put, del, cas } = plainCalls(worker, key, value, null);
   const puts = [
     () => keys.batch([key, `beside/${value}`].map((one) => ({ type: 'put', key: one, value }))),
@@ -63,7 +63,15 @@ export function everyWrite(worker: CallingWorker, key: string, value: string): R
   ].map((write): RegisterCall => [put[0], () => write().then(() => true)]);
   const onConflict = onCode('THEMIS_VERSION_CONFLICT', false);
   const ifAbsent = () => keys.put(key, value, { ifAbsent: true }).then(() => true, onConflict);
-  return [put, del, cas, [cas[0], ifAbsent], ...puts];
+  const committed = () =>
+    must(
+      commit,
+      'the client is of this release',
+    )([{ type: 'put', key, value, ifAbsent: true }]).then(
+      () => true,
+      onCode('THEMIS_COMMIT_REFUSED', false),
+    );
+  return [put, del, cas, [cas[0], ifAbsent], [cas[0], committed], ...puts];
 }
 
 function onCode<T>(code: string, result: T): (error: unknown) => T | Promise<never> {

@@ -18,6 +18,7 @@ export const workloadNames = [
   'scans',
   'pages',
   'counters',
+  'meters',
 ] as const;
 
 export type WorkloadName = (typeof workloadNames)[number];

@@ -6,7 +6,7 @@ import { codeOf, errorCodes, isErrorCode, messageOf } from '../../../runtime/bas
 import { machineMs, type RandomStream, type Timers } from '../../../runtime/io/index.js';
 import { isAbort, type NodesClock } from '../../checker/index.js';
 import type { KeyRecorder } from './key-recorder.js';
-import type { WorkloadKeys } from './reads.js';
+import type { WorkloadCommit, WorkloadKeys } from './reads.js';
 import type { WorkloadName } from './workload-names.js';
 
 /** `calls` holds a CallTiming for each call of every workload, and `keys` their KeyEvents. */
@@ -32,6 +32,8 @@ export interface WorkloadContext {
   readonly db: Themis;
   /** The sublevel that holds all keys of the run. */
   readonly keys: WorkloadKeys;
+  /** Null for a client that lacks the call. */
+  readonly commit: WorkloadCommit | null;
   /** The sublevel's name; also the prefix of saga and lease names. */
   readonly name: string;
   readonly protocol: ProtocolName;
@@ -114,6 +116,7 @@ export async function timed<T>(
 
 /** Error codes that a healthy store returns as normal results. */
 const answers: ReadonlySet<string | null> = new Set([
+  'THEMIS_COMMIT_REFUSED',
   'THEMIS_FENCED',
   'THEMIS_LEASE_HELD',
   'THEMIS_SAGA_COMPENSATED',

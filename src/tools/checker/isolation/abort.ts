@@ -4,6 +4,7 @@ import { errorCodes, isThemisError } from '../../../runtime/base/index.js';
 /** Whether the error promises that nothing was written. */
 export function isAbort(error: unknown): boolean {
   if (!isThemisError(error)) return false;
-  if (error.code === 'THEMIS_VERSION_CONFLICT') return true;
+  if (error.code === 'THEMIS_VERSION_CONFLICT' || error.code === 'THEMIS_COMMIT_REFUSED')
+    return true;
   return error.retryable && errorCodes[error.code].outcome === undefined;
 }

@@ -37,7 +37,8 @@ const runFlags: readonly Flag[] = [
     placeholder: 'names',
     description:
       'only these, beside writes: registers, lists, bank, watch, sagas, leases, commits, ' +
-      'expiry, snapshots, overwrites, shapes, collections, queue, skew, scans, pages, counters',
+      'expiry, snapshots, overwrites, shapes, collections, queue, skew, scans, pages, counters, ' +
+      'meters',
   },
   {
     key: 'protocol',

@@ -10,7 +10,7 @@ import { observe } from './api-workload.js';
 const options = { durability: 'buffered' } as const;
 const everyCall = [
   ...['transaction', 'getMany', 'scan', 'snapshot', 'get', 'put', 'batch'],
-  ...['conditional put', 'conditional batch', 'transfer', 'audit'],
+  ...['conditional put', 'conditional batch', 'commit', 'transfer', 'audit'],
 ];
 
 for (const protocol of ['two-phase', 'percolator'] as const) {
@@ -58,6 +58,13 @@ const defects: Readonly<Record<string, (db: Themis) => object>> = {
   'put ignores its condition': (db) => {
     const put = db.put.bind(db);
     return { put: (key: string, value: string) => put(key, value) };
+  },
+  'commit ignores its checks': (db) => {
+    const commit = db.commit.bind(db);
+    return {
+      commit: (operations: { type: 'put'; key: string; value: string }[]) =>
+        commit(operations.filter(({ type }) => type === 'put')),
+    };
   },
   'a batch is written one operation at a time': (db) => {
     const batch = db.batch.bind(db);

@@ -21,6 +21,7 @@ export async function observe(
   const clientOf = (number: number) =>
     new ApiClient({
       ...{ db, number, seat: number, protocol, random, generation },
+      commit: (operations) => db.commit(operations),
       now: () => time++,
       pause: async () => (random.chance(0.5) ? new Promise(setImmediate) : undefined),
       record: (observation) => observations.push(observation),
