@@ -30,6 +30,7 @@ import {
 } from './harness/index.js';
 import { peerNames, runKvSuite, themisName } from './kv/index.js';
 import { runManualSuite } from './manual/index.js';
+import { runMeteringSuite } from './metering/index.js';
 import { microSuites, runMicroSuite } from './micro/index.js';
 import { type BenchOptions, type BenchPlan, planOf } from './options.js';
 import { runOverview } from './overview.js';
@@ -173,6 +174,14 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
 
   service: ({ plan, folder }) =>
     runServiceSuite({ ...plan, folder, withPeers: !plan.peers.includes('none') }),
+
+  metering: ({ plan, folder }) =>
+    runMeteringSuite({
+      ...plan,
+      folder,
+      withPeers: !plan.peers.includes('none'),
+      inFlight: plan.writers ?? [64],
+    }),
 
   blob: ({ plan, folder }) =>
     runBlobSuite({

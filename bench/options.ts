@@ -13,6 +13,7 @@ export const suiteNames = [
   'kv',
   'defaults',
   'service',
+  'metering',
   'blob',
   'erasure',
   'consensus',
@@ -92,6 +93,7 @@ const usuals: Partial<Record<SuiteName, typeof quickRun>> = {
   overview: { seconds: 0.5, rounds: 3 },
   defaults: { seconds: 0.5, rounds: 3 },
   service: { seconds: 1, rounds: 3 },
+  metering: { seconds: 2, rounds: 3 },
   cluster: { seconds: 1.2, rounds: 3 },
   txn: { seconds: 0.5, rounds: 1 },
   manual: { seconds: 1, rounds: 3 },
@@ -116,7 +118,7 @@ export function planOf(options: BenchOptions) {
   const usual = { seconds: 3, rounds: 5, ...usuals[suite], ...(quick ? quickRun : {}) };
   const seconds = positive('seconds', options.seconds ?? usual.seconds);
   const isOverview = suite === 'overview';
-  const isSlowToWarm = (suite === 'txn' || suite === 'cluster') && !quick;
+  const isSlowToWarm = ['txn', 'cluster', 'metering'].includes(suite) && !quick;
   return Object.freeze({
     suite: options.suite,
     dir: options.dir ?? null,

@@ -30,6 +30,7 @@ const benchmarks = [
   'erasure/coding-thread',
   'erasure/node-child',
   'kv/child',
+  'metering/child',
   'recovery/child',
   'rpc/child',
   'size/child',

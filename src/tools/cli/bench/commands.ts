@@ -36,8 +36,8 @@ const benchFlags: readonly Flag[] = [
 ];
 
 const suites = [
-  ...['wal', 'kv', 'defaults', 'service', 'blob', 'erasure', 'consensus', 'recovery', 'cost'],
-  ...['size', 'soak', 'rpc', 'cluster', 'txn', 'micro', 'check', 'manual'],
+  ...['wal', 'kv', 'defaults', 'service', 'metering', 'blob', 'erasure', 'consensus', 'recovery'],
+  ...['cost', 'size', 'soak', 'rpc', 'cluster', 'txn', 'micro', 'check', 'manual'],
 ];
 
 export const benchCommand = command('bench', async () => (await import('./run.js')).run, {
@@ -50,7 +50,7 @@ export const benchCommand = command('bench', async () => (await import('./run.js
     'replicas beside one voter, recovery a restart, cost a store that does little, size disk ' +
     'and open of gigabytes, soak a long load, defaults strings and JSON, rpc calls without a ' +
     'store, cluster three nodes beside etcd, txn transactions, micro the arithmetic, ' +
-    'service indexes beside SQLite and jobs beside BullMQ, ' +
+    'service indexes beside SQLite and jobs beside BullMQ, metering commits beside SQLite, ' +
     'check a short verdict on this machine, manual the rows of docs/BENCHMARKS.md in ' +
     'twenty minutes. Nothing else should run meanwhile.',
   arguments: [
