@@ -106,10 +106,14 @@ export class ShardTerritory {
     }
   }
 
-  /** Throws THEMIS_RESTORE_UNFINISHED. A gate that a split has moved away no longer counts here. */
+  /**
+   * Throws THEMIS_RESTORE_UNFINISHED. A gate that a split has moved away no longer counts here. One
+   * that it has brought counts at once: a client may know the next slot map before this node.
+   */
   checkNotRestoring(): void {
     for (const gate of this.#deps.store.committer.restoreGates) {
-      if (!this.owns(Buffer.from(gate, 'latin1'))) continue;
+      const slot = this.#slotOf(Buffer.from(gate, 'latin1'));
+      if (this.#current.hides(slot, Number.MAX_SAFE_INTEGER)) continue;
       const message =
         'A restore into this cluster is unfinished, and would undo the write. Wait for its end; ' +
         'if it was interrupted, run it again.';

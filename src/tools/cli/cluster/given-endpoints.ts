@@ -1,15 +1,13 @@
 /** Finds the cluster behind a command's endpoints, and checks that they all belong to it. */
 
 import { noAnswer, requireOneCluster } from '../../../api/client/index.js';
-import { readNodeFile } from '../../../cluster/replica/index.js';
 import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/rpc/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, runTimers, unlessRefused, within } from '../../../runtime/io/index.js';
-import { loadKernel } from '../../../runtime/kernel/index.js';
+import { runTimers, within } from '../../../runtime/io/index.js';
 import { absolute } from '../common/absolute.js';
 import type { CommandContext } from '../common/command.js';
-import { settingsPath } from '../node/last-settings.js';
+import { membershipIn, settingsPath } from '../node/last-settings.js';
 
 interface EndpointAnswer {
   readonly address: string;
@@ -57,16 +55,10 @@ function requireOfFolder(context: CommandContext, { address, cluster }: Endpoint
   const { settings, environment } = context;
   const folder = absolute(context, settings.text('dir') ?? '');
   if (settings.place('endpoints') !== settingsPath(folder)) return;
-  const own = clusterOfFolder(environment.fileSystem, folder);
+  const own = membershipIn(environment.fileSystem, folder)?.clusterId;
   if (own === undefined || own === cluster.clusterId) return;
   const message =
     `${address} belongs to cluster ${cluster.clusterId}, and the node in ${folder} to ${own}. ` +
     'Stop the node that has taken its address, or name other nodes in --endpoints.';
   throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
-}
-
-/** Undefined if the caller may read only the settings, or the node has lost its file. */
-function clusterOfFolder(fileSystem: FileSystem, folder: string): string | undefined {
-  const { kernel } = loadKernel({ force: undefined });
-  return unlessRefused(() => readNodeFile({ fileSystem, kernel }, folder))?.clusterId;
 }

@@ -4,8 +4,10 @@
  */
 import { join } from 'node:path';
 import type { NodeOptions } from '../../../cluster/member/index.js';
+import { readNodeFile } from '../../../cluster/replica/index.js';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
+import { loadKernel } from '../../../runtime/kernel/index.js';
 import { areCopies } from '../../../store/core/index.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
@@ -64,6 +66,10 @@ export function refuseCopyBeside(fileSystem: FileSystem, start: NodeOptions): vo
   const { dir: original, advertise, listen } = last;
   if (typeof original !== 'string' || !areCopies(fileSystem, original, directory)) return;
   if ((start.advertise ?? start.listen) === (advertise ?? listen)) return;
+  const own = membershipIn(fileSystem, directory);
+  // A recovery keeps the folder's identity, and changes the cluster's id. A lone node has no peers.
+  if (own?.clusterId !== membershipIn(fileSystem, original)?.clusterId) return;
+  if (own === null || own.nodes.length < 2) return;
   const message =
     `${directory} is a copy of the node in ${original}, and would take its place in the cluster. ` +
     'To make a cluster of its own, run "themis cluster recover" on the copy. ' +
@@ -91,4 +97,10 @@ export function keepSettings(
 ): void {
   const text = `${JSON.stringify(values, null, 2)}\n`;
   writeText(fileSystem, settingsPath(directory), text);
+}
+
+/** Null if the caller may read only the settings, or the node has lost its file. */
+export function membershipIn(fileSystem: FileSystem, folder: string) {
+  const { kernel } = loadKernel({ force: undefined });
+  return unlessRefused(() => readNodeFile({ fileSystem, kernel }, folder));
 }

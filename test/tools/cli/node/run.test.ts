@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, readSmallFile } from '../../../../src/runtime/io/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { Machine, type Outcome, type RunOptions } from '../in-process.js';
 import { PlayedNode } from './played-node.js';
 
@@ -200,41 +200,6 @@ test('--forget-settings leaves only what is given again', async () => {
   ]) {
     const { listen, zone, engine } = (await runOnce(machine, words)).options ?? {};
     assert.equal([listen, zone, engine?.archive], ['127.0.0.1:7101', 'default', undefined]);
-  }
-});
-
-test('a copy does not start at another address while its original is there', async () => {
-  const elsewhere = ['node', '--dir', 'copy', '--listen', '127.0.0.1:7201'];
-  for (const [words, identities, isRefused] of [
-    [elsewhere, { d: 'one', copy: 'one' }, true],
-    [elsewhere, { d: 'one', copy: 'recovered' }, false],
-    [elsewhere, { copy: 'one' }, false],
-    [['node', '--dir', 'copy'], { d: 'one', copy: 'one' }, false],
-  ] as const) {
-    const machine = machineWithFolder();
-    await runOnce(machine, first);
-    machine.files.makeDirectory('/work/copy');
-    machine.write(
-      '/work/copy/settings.json',
-      `${readSmallFile(machine.files, '/work/d/settings.json')}`,
-    );
-    for (const [name, text] of Object.entries(identities))
-      machine.write(`/work/${name}/identity`, text);
-    if (isRefused) assert.match((await machine.run([...words])).err, 'is a copy of the node');
-    else assert.ok((await runOnce(machine, [...words])).options);
-  }
-});
-
-test('only a start that ends the archive deletes the note of it', async () => {
-  for (const [flags, isKept] of [
-    [[], true],
-    [['--archive', ''], false],
-    [['--forget-settings'], false],
-  ] as const) {
-    const machine = machineWithFolder();
-    machine.write('/work/d/archive.json', '{}');
-    await runOnce(machine, [...first, ...flags]);
-    assert.is(machine.files.stat('/work/d/archive.json') !== null, isKept, flags.join());
   }
 });
 

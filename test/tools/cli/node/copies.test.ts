@@ -1,0 +1,52 @@
+/** The copy of a node's folder, beside its original. */
+// real-time: real nodes write the folder, and a command recovers its copy
+import { cpSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { startNode } from '../../../../src/index.js';
+import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
+import { keepSettings, refuseCopyBeside } from '../../../../src/tools/cli/node/last-settings.js';
+import { freeAddresses } from '../../../api/server/free-ports.js';
+import { hasCode } from '../../../fixtures/failures.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { runCli } from '../spawn-cli.js';
+
+test('a copy gets another address only once it is recovered, or its original is gone', async () => {
+  const root = temporaryFolder();
+  const directory = join(root, 'original');
+  const [listen = '', second = '', elsewhere] = await freeAddresses(3);
+  const engine = { segmentBytes: 2 << 20, computeThreads: 1 };
+  const options = {
+    directory,
+    listen,
+    peers: [listen, second],
+    certificates: null,
+    shards: 1,
+    engine,
+  };
+  const other = { ...options, directory: join(root, 'second'), listen: second };
+  const nodes = await Promise.all([startNode(options), startNode(other)]);
+  await Promise.all(nodes.map((node) => node.whenReady()));
+  await Promise.all(nodes.map((node) => node.stop()));
+  keepSettings(nodeFileSystem(), directory, { dir: directory, listen });
+  for (const name of ['copy', 'recovered'])
+    cpSync(directory, join(root, name), { recursive: true });
+  const start = (name: string, address = elsewhere) => {
+    refuseCopyBeside(nodeFileSystem(), {
+      ...options,
+      directory: join(root, name),
+      listen: address,
+    });
+  };
+
+  assert.throws(() => start('copy'), hasCode('THEMIS_FOLDER_FOREIGN', 'is a copy of the node'));
+  assert.not.throws(() => start('copy', listen));
+  assert.not.throws(() => start('original'));
+  await runCli(['cluster', 'recover', join(root, 'recovered'), '--yes'], { cwd: root });
+  assert.not.throws(() => start('recovered'));
+  renameSync(directory, join(root, 'gone'));
+  assert.not.throws(() => start('copy'));
+});
+
+test.run();
