@@ -6,6 +6,7 @@ import { nodeFolder } from '../../../../src/cluster/member/index.js';
 import { shardFolder } from '../../../../src/cluster/replica/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
+import { leaderKey, runsKey } from '../../../../src/storage/state/index.js';
 import { groupKey } from '../../../../src/storage/state/records/state-key.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
@@ -25,7 +26,10 @@ async function states({ stores }: ClusterDisk): Promise<string[]> {
     const entries = await iterator.nextv(1_000);
     await iterator.close();
     await store.close();
-    return entries.map((entry) => entry.map((part) => part.toString('hex')).join(' ')).join('\n');
+    const values = entries.filter(
+      ([key]) => ![leaderKey, runsKey].some((own) => key.includes(Buffer.from(own))),
+    );
+    return values.map((entry) => entry.map((part) => part.toString('hex')).join(' ')).join('\n');
   });
   return Promise.all(nodes);
 }

@@ -8,6 +8,7 @@ import { slotOf } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
+import { userRange } from '../../../../src/storage/state/index.js';
 import type { CommitStream } from '../../../../src/store/watch/index.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
@@ -26,7 +27,7 @@ async function nextValue(watch: CommitStream): Promise<string> {
 test('each commit comes once and in order while leaders change and one is lost', async () => {
   const disk = newDisk();
   let store = await openOnDisk(disk, clusterOptions());
-  const watch = store.watches.open({});
+  const watch = store.watches.open(userRange({}));
   let position: string | undefined;
   for (let i = 0; i < 60; i++) {
     const next = nextValue(watch);
@@ -39,7 +40,7 @@ test('each commit comes once and in order while leaders change and one is lost',
   await store.close();
   assert.is(await watch.next(), null);
   store = await openOnDisk(disk, clusterOptions());
-  const again = store.watches.open({}, { position });
+  const again = store.watches.open(userRange({}), { position });
   for (let i = 30; i < 60; i++) assert.is(await nextValue(again), `${i}`, 'also after a restart');
   await store.close();
 });

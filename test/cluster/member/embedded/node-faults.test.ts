@@ -8,6 +8,7 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive, SystemError } from '../../../../src/runtime/io/index.js';
+import { userRange } from '../../../../src/storage/state/index.js';
 import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
@@ -151,7 +152,7 @@ test('a scan starts over at the next leader, or says that it has to', async () =
   const state = stateOf(leaderOf(store), 1);
   disk.stores.failWrites(state, new ThemisError('THEMIS_IO', 'LevelDB cannot write.'));
   await store.put(bytes('more'), bytes('v'));
-  const early = store.iterate({});
+  const early = store.iterate(userRange({}));
   await until('the state is closed and opened again', () => {
     return host?.replica !== null && host?.replica !== replica;
   });
