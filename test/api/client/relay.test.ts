@@ -6,6 +6,7 @@ import { RemoteNode, RemoteShard } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
+import { userRange } from '../../../src/storage/state/index.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import { virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
@@ -30,7 +31,7 @@ test('another node passes the calls on to a leader that a client cannot reach', 
   await client.delete(bytes('a'));
   assert.is(`${await client.get(bytes('a'), snapshot)}`, '1');
   client.releaseSnapshot(snapshot);
-  const keys = (await client.iterate({}).nextv(10)).map(([key]) => `${key}`);
+  const keys = (await client.iterate(userRange({})).nextv(10)).map(([key]) => `${key}`);
   assert.equal(keys, ['b', 'film']);
   assert.is(store.cluster.leaderOf(1)?.node.self.node, cutOff, 'it has led all the time');
   assert.is(await client.takeSnapshot().catch(codeOf), 'THEMIS_UNAVAILABLE');
