@@ -53,7 +53,8 @@ export async function closedLoop(options: ClosedLoopOptions): Promise<LoopResult
       await operation(sequence++);
       const now = performance.now();
       if (counting) {
-        if (now >= endAt || operations >= operationsMax) stopped = true;
+        // A stall over the whole window must still give a rate.
+        if ((now >= endAt && operations > 0) || operations >= operationsMax) stopped = true;
         else {
           histogram.record((now - before) * 1e6);
           operations += 1;
