@@ -299,6 +299,17 @@ export const commits: Topic = {
     assert.equal(await db.commit([add(a), add(b)], { signal }), { sums: [3, 3] });
   },
 
+  'other writes refuse the fields of a commit': async ({ db, prefix, keys: [key] }) => {
+    const collection = await db.collection(prefix, { key: ['id'] });
+    const operations = [{ type: 'del', collection, key }] as const;
+    await refused('THEMIS_CONFIG_INVALID', db.batch([...operations]));
+    await refused(
+      'THEMIS_CONFIG_INVALID',
+      db.transaction((tx) => tx.batch([...operations])),
+    );
+    await refused('THEMIS_CONFIG_INVALID', db.increment(key, 1, { limit: 0 } as object));
+  },
+
   'a hook cannot move a write away from the key that decided it': async ({ db, prefix }) => {
     const sublevel = db.sublevel<string, number>(`${prefix}lower`, { valueEncoding: 'json' });
     sublevel.hooks.prewrite.add((operation) => {

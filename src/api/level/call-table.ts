@@ -134,6 +134,7 @@ const write = {
     ...refusing('putVersioned and batchVersioned return the version', 'returnversion'),
     ...refusing('the conditions are ifVersion and ifAbsent', 'condition', 'where', 'upsert'),
     ...refusing('give its fields directly', 'options'),
+    ...refusing('commit takes the records of collections', 'collection'),
   },
   passesUnknown: true,
 } satisfies CallRow;
@@ -211,7 +212,13 @@ const rows = {
       ...write.foreign,
       ...refusing('increment always keeps the TTL of a value', 'keepttl'),
       ...refusing('give the amount as the second argument', 'by', 'amount', 'delta', 'step'),
-      ...refusing('a counter begins at 0, and commit can bound it', 'initial', 'min', 'max'),
+      ...refusing(
+        'a counter begins at 0, and commit can bound it',
+        'initial',
+        'min',
+        'max',
+        'limit',
+      ),
     },
   },
   commit: {
