@@ -55,7 +55,7 @@ async function bundle(input, output) {
     optimization: { inlineConst: { mode: 'all' } },
     treeshake: { moduleSideEffects: hasSideEffects },
     transform: {
-      target: 'node20.19',
+      target: 'node26',
       // The SDK warns that later versions need a newer Node.js, but users cannot replace this one.
       define: { 'process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED': '"true"' },
     },

@@ -84,5 +84,5 @@ function measureMode(
 }
 
 function writeAll(handle: FileHandle, bytes: Uint8Array, length: number, position: number): void {
-  for (let at = 0; at < length; ) at += handle.write(bytes, at, length - at, position + at);
+  for (let at = 0; at < length;) at += handle.write(bytes, at, length - at, position + at);
 }

@@ -4,7 +4,7 @@ import { wakeUpWords } from './wake-up-words.js';
 
 const { words } = workerData as { words: Int32Array };
 
-for (let seen = 0; ; ) {
+for (let seen = 0; ;) {
   Atomics.wait(words, wakeUpWords.ping, seen);
   seen = Atomics.load(words, wakeUpWords.ping);
   Atomics.store(words, wakeUpWords.pong, seen);

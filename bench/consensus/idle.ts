@@ -138,7 +138,7 @@ async function allLed(nodes: readonly IdleNode[], groups: number, untilMs: numbe
       const role = node.replica(group)?.role;
       return role?.kind === 'leader' && role.ready;
     });
-  for (let group = 0; group < groups; ) {
+  for (let group = 0; group < groups;) {
     if (isLed(group)) group++;
     else if (performance.now() < untilMs) await pause(1);
     else

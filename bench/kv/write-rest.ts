@@ -9,7 +9,7 @@ const restBytes = 8 * MiB;
 
 /** Resolves when this process wrote little for a second; at once where that is not known. */
 export async function untilWritesRest(): Promise<void> {
-  for (let before = processIo().writtenBytes; !Number.isNaN(before); ) {
+  for (let before = processIo().writtenBytes; !Number.isNaN(before);) {
     await setTimeout(restMs);
     const now = processIo().writtenBytes;
     if (now - before < restBytes) return;

@@ -23,7 +23,7 @@ function stringAt(bytes, at) {
 /** Each load command, as a view that begins with its type. */
 function loadCommands(bytes) {
   const commands = [];
-  for (let at = headerBytes; commands.length < bytes.readUInt32LE(16); ) {
+  for (let at = headerBytes; commands.length < bytes.readUInt32LE(16);) {
     const length = bytes.readUInt32LE(at + 4);
     if (length < 8) throw new RangeError('a load command has no length');
     commands.push(bytes.subarray(at, at + length));

@@ -10,7 +10,7 @@ export function parseDiff(text) {
   if (start < 0) throw new Error('it changes no file');
   const hunks = [];
   let file;
-  for (let at = start; at < lines.length; ) {
+  for (let at = start; at < lines.length;) {
     if (lines[at].startsWith('--- a/')) {
       file = lines[at].slice('--- a/'.length);
       if (lines[at + 1] !== `+++ b/${file}`) throw new Error(`line ${at + 2} must name ${file}`);

@@ -1,12 +1,12 @@
 /** Keys, values and their order: distinct, checkable, the same for the same seed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { keyOf, Shuffle, stampedKey, ValueSource } from '../../bench/kv/index.js';
 
-test('keys have 16 digits and sort like their numbers', () => {
+test('keys have 16 digits and sort like their numbers', async () => {
   const number = fc.integer({ min: 0, max: 10 ** 15 });
-  fc.assert(
+  await fc.assert(
     fc.property(number, number, (a, b) => {
       assert.is(Buffer.from(keyOf(a)).toString(), String(a).padStart(16, '0'));
       assert.is(Math.sign(Buffer.compare(keyOf(a), keyOf(b))), Math.sign(a - b));

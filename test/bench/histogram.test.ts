@@ -1,5 +1,5 @@
 /** Histogram: percentiles against sorted samples, merging, and the limits of its range. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Histogram } from '../../bench/harness/index.js';
@@ -22,8 +22,8 @@ function histogramOf(values: readonly number[]): Histogram {
   return histogram;
 }
 
-test('every percentile is within 1 % of the one of the sorted samples', () => {
-  fc.assert(
+test('every percentile is within 1 % of the one of the sorted samples', async () => {
+  await fc.assert(
     fc.property(fc.array(latency, { minLength: 1, maxLength: 300 }), (values) => {
       const histogram = histogramOf(values);
       const sorted = [...values].sort((a, b) => a - b);
@@ -43,8 +43,8 @@ test('values below 256 are exact', () => {
   }
 });
 
-test('minimum, maximum and count are exact', () => {
-  fc.assert(
+test('minimum, maximum and count are exact', async () => {
+  await fc.assert(
     fc.property(fc.array(latency, { minLength: 1 }), (values) => {
       const histogram = histogramOf(values);
       assert.is(histogram.min, Math.min(...values));
@@ -55,8 +55,8 @@ test('minimum, maximum and count are exact', () => {
   );
 });
 
-test('merging equals recording everything in one', () => {
-  fc.assert(
+test('merging equals recording everything in one', async () => {
+  await fc.assert(
     fc.property(fc.array(latency), fc.array(latency), (left, right) => {
       const merged = histogramOf(left);
       merged.merge(histogramOf(right));

@@ -1,5 +1,5 @@
 /** Rounds: turns rotate, ratios are taken per round, medians are medians. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inTurn, median, medianRatio, runInTurns, spread } from '../../bench/harness/index.js';
@@ -29,8 +29,8 @@ test('warm-up rounds run and leave no samples', async () => {
   assert.equal(samples.get('A'), [3, 4]);
 });
 
-test('an order is a rotation of the contestants', () => {
-  fc.assert(
+test('an order is a rotation of the contestants', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.integer(), { minLength: 1 }), fc.nat(), (items, round) => {
       const order = inTurn(items, round);
       const start = items.indexOf(order[0] as number);
@@ -43,9 +43,9 @@ test('an order is a rotation of the contestants', () => {
   assert.equal(inTurn([], 3), []);
 });
 
-test('the median has as many values below as above', () => {
+test('the median has as many values below as above', async () => {
   const values = fc.array(fc.integer({ min: -1000, max: 1000 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(values, (samples) => {
       const middle = median(samples);
       const below = samples.filter((value) => value < middle).length;

@@ -27,7 +27,7 @@ function put(files: FileSystem, path: string, value: string): void {
 function contents(files: FileSystem, path: string): Uint8Array {
   const handle = files.open(path, { access: 'read' });
   const bytes = new Uint8Array(handle.size());
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const count = handle.read(bytes, done, bytes.length - done, done);
     assert.ok(count > 0, 'no early end');
     done += count;

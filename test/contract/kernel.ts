@@ -163,13 +163,13 @@ function testCrc(test: Register, kernel: Kernel): void {
     assert.is(kernel.crc32c(Uint8Array.from(view), 5, 400, 0), expected);
   });
 
-  test(`${name}: continues from a seed wherever the bytes are cut`, () => {
+  test(`${name}: continues from a seed wherever the bytes are cut`, async () => {
     const whole = fc.record({
       offset: fc.nat(4_000),
       length: fc.nat(30_000),
       cuts: fc.array(fc.nat(30_000), { maxLength: 6 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(whole, ({ offset, length, cuts }) => {
         const ends = [...cuts.filter((cut) => cut <= length), length].sort((a, b) => a - b);
         let crc = 0;
@@ -201,9 +201,9 @@ function testCrc(test: Register, kernel: Kernel): void {
 
 function testRanges(test: Register, kernel: Kernel): void {
   const { name } = kernel;
-  test(`${name}: ranges give the CRC of each, and write no other result`, () => {
+  test(`${name}: ranges give the CRC of each, and write no other result`, async () => {
     const range = fc.tuple(fc.nat(3_000), fc.nat(700));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(range, { maxLength: 40 }), (list) => {
         const ranges = Uint32Array.from(list.flat());
         const results = new Uint32Array(list.length + 2).fill(0xaaaaaaaa);

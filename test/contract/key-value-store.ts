@@ -169,7 +169,7 @@ function iterateContract(withStore: WithStore): void {
     batch.put(bytes('large'), Buffer.alloc(100_000, 1));
     await store.write(batch, sync);
     const iterator = store.iterate({});
-    for (let read = 1; read > 0; ) {
+    for (let read = 1; read > 0;) {
       const entries = await iterator.nextv(1_000);
       for (const [key, value] of entries) {
         const held = Math.max(key.buffer.byteLength, value.buffer.byteLength);

@@ -42,8 +42,8 @@ const shardProducts: fc.Arbitrary<ProductCase> = fc
   });
 
 /** Asserts that the kernel computes each product as the oracle does, byte for byte. */
-export function assertProducts(kernel: CodingKernel): void {
-  fc.assert(
+export async function assertProducts(kernel: CodingKernel): Promise<void> {
+  await fc.assert(
     fc.property(shardProducts, ({ product, content, length }) => {
       const [mine, theirs] = [Slab.allocate(content.length), Slab.allocate(content.length)];
       mine.bytes.set(content);

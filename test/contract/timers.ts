@@ -36,7 +36,7 @@ export function timersContract(test: Register, name: string, create: () => Timer
     const { timers, clock, passUntil } = create();
     const order: string[] = [];
     // A host that stalls between the calls makes the first timer the earliest.
-    for (let settingMs = Infinity; settingMs > 30; ) {
+    for (let settingMs = Infinity; settingMs > 30;) {
       order.length = 0;
       const startMs = clock.monotonicMs();
       const done = new Promise<void>((resolve) => {

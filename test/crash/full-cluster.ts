@@ -148,7 +148,7 @@ test(replicasName, async () => {
     let db = await reopen();
     try {
       const written: string[] = [];
-      for (let isFull = false; !isFull; ) {
+      for (let isFull = false; !isFull;) {
         const key = `key ${written.length}`;
         isFull = (await outcome(db.put(key, value()))) === full;
         if (!isFull) written.push(key);

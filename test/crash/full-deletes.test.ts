@@ -19,7 +19,7 @@ test(name, async () => {
     const folder = join(mount, 'data');
     const db = await open<string, Buffer>(folder, options);
     const keys: string[] = [];
-    for (let code: string | undefined; code !== 'THEMIS_DISK_FULL'; ) {
+    for (let code: string | undefined; code !== 'THEMIS_DISK_FULL';) {
       const next = Array.from({ length: 100 }, () => randomBytes(8).toString('hex'));
       const puts = next.map((key) => ({ type: 'put', key, value: randomBytes(100) }) as const);
       code = await db.batch(puts).then(() => void keys.push(...next), codeOf);

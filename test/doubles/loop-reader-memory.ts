@@ -67,7 +67,7 @@ export class MemoryLoopReader extends LoopReader {
     if (owner !== this.overlayOwner) this.#overlay.clear();
     this.overlayOwner = owner;
     const packed = Buffer.from(entries);
-    for (let at = 0; at < packed.length; ) {
+    for (let at = 0; at < packed.length;) {
       const keyEnd = at + packedHeaderBytes + packed.readUInt32LE(at);
       const length = packed.readUInt32LE(at + 4);
       const name = packed.toString('latin1', at + packedHeaderBytes, keyEnd);

@@ -31,15 +31,11 @@ type PendingWrite = Extract<PendingChange, { kind: 'write' }>;
  * probability for each sector, length and name; by default it is drawn per crash.
  */
 export type CrashChoice =
-  | 'keep-all'
-  | 'drop-unsynced'
-  | { readonly random: RandomStream; readonly keep?: number };
+  'keep-all' | 'drop-unsynced' | { readonly random: RandomStream; readonly keep?: number };
 
 /** A choice with its probability drawn. */
 export type SettledChoice =
-  | 'keep-all'
-  | 'drop-unsynced'
-  | { readonly random: RandomStream; readonly keep: number };
+  'keep-all' | 'drop-unsynced' | { readonly random: RandomStream; readonly keep: number };
 
 /** Pending versions kept for one page; intermediate ones are dropped first. */
 const versionsMax = 8;
@@ -250,7 +246,7 @@ function piecesOf(
   position: number,
 ): { readonly page: number; readonly start: number; readonly bytes: Uint8Array }[] {
   const pieces = [];
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const page = Math.floor((position + done) / pageBytes);
     const start = position + done - page * pageBytes;
     const size = Math.min(pageBytes - start, bytes.length - done);

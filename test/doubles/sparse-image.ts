@@ -61,7 +61,7 @@ export class SparseImage {
   /** Copies bytes to `target`; returns how many lie before the end of the file. */
   read(target: Uint8Array, targetOffset: number, length: number, position: number): number {
     const count = Math.max(0, Math.min(length, this.#length - position));
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const index = Math.floor((position + done) / pageBytes);
       const start = position + done - index * pageBytes;
       const size = Math.min(pageBytes - start, count - done);

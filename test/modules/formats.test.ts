@@ -1,7 +1,7 @@
 /** The values of modules as bytes, and the times of schedules. */
 import { deepStrictEqual } from 'node:assert';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cborEncoding } from '../../src/modules/common/index.js';
@@ -32,12 +32,12 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-test('a value comes back from CBOR and from tagged JSON', () => {
+test('a value comes back from CBOR and from tagged JSON', async () => {
   const property = fc.property(value, (given) => {
     deepStrictEqual(decode(encode(given)), given);
     deepStrictEqual(fromTagged(JSON.parse(JSON.stringify(toTagged(given)))), given);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('values of any realm have the bytes of RFC 8949', () => {

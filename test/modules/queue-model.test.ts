@@ -1,5 +1,5 @@
 /** Several workers against a model, with kills, lost answers and steps of the clock. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/runtime/base/index.js';
@@ -78,7 +78,7 @@ class Model {
 
 test('no change is lost, no runs of an id overlap, and nothing is left', async () => {
   const actions = fc.array(action, { minLength: 10, maxLength: 40, size: 'max' });
-  const property = fc.asyncProperty(actions, async (all) => {
+  const property = fc.property(actions, async (all) => {
     const model = new Model();
     const { world, jobs, owed, processes } = model;
     const isSteady = all.every(({ type }) => type !== 'jump');

@@ -479,7 +479,7 @@ export const adapters: Topic = {
     ) as [Keyv, Keyv];
     await all([one.set('b:c', 1, hourMs), other.set('c', 2)]);
     const entries: unknown[] = [];
-    for await (const entry of one.iterator?.(undefined) ?? []) entries.push(entry);
+    for await (const entry of one.iterator()) entries.push(entry);
     assert.equal([entries, await one.delete('none')], [[['b:c', 1]], false]);
     await one.clear();
     assert.equal(

@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
 import { withClock } from '../fixtures/thread-clock.js';
@@ -170,7 +170,7 @@ export const patterns: Topic = {
       });
       await fill(db, keys);
       const undo = new Error('undo');
-      const holds = fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) =>
+      const holds = fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) =>
         db
           .transaction(async (tx) => {
             const model = new Set(keys);

@@ -1,6 +1,6 @@
 /** "Ranges" of docs/reference/OPTIONS.md: prefixes, absent bounds, counts and tuples. */
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Tuple } from '../../src/index.js';
 import { fill, large, marked, numbered, put, refused, type Topic, take, wrong } from './trial.js';
@@ -243,7 +243,7 @@ export const ranges: Topic = {
       fc.double({ noNaN: true }).map((number) => number + 0),
       fc.uint8Array().map((array) => Buffer.from(array)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(element), (tuple) => assert.equal(decode(encode(tuple)), tuple)),
     );
   }),

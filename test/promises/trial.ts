@@ -127,7 +127,7 @@ export async function errorOf(work: Promise<unknown>): Promise<ThemisError> {
 
 /** Polls a condition for a minute at most, less often the longer it takes. */
 export async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  for (let pausedMs = 0; !(await holds()); ) {
+  for (let pausedMs = 0; !(await holds());) {
     assert.ok(pausedMs < 60_000, `waited in vain until ${what}`);
     const pauseMs = Math.max(10, pausedMs / 20);
     await setTimeout(pauseMs);
@@ -211,7 +211,7 @@ export async function take<T extends { readonly changes: readonly unknown[] }>(
   count: number,
 ): Promise<T[]> {
   const commits: T[] = [];
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const { done, value } = await watch.next();
     assert.not(done, 'the watch ended early');
     commits.push(value);

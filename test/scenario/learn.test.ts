@@ -179,7 +179,7 @@ class Shop {
       const line = this.#lines.find((one) => one.startsWith(start));
       if (line !== undefined) return line.slice(start.length);
       const next = await this.#output.next();
-      assert.not(next.done, `the shop has ended: ${this.#errors}`);
+      if (next.done) throw new Error(`the shop has ended: ${this.#errors}`);
       this.#lines.push(next.value);
     }
   }

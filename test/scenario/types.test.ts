@@ -27,7 +27,7 @@ function compile(files: Readonly<Record<string, string>>, ...flags: string[]): s
   symlinkSync(join(root, types), join(folder, types), 'dir');
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  const strict = ['--noEmit', '--strict', '--target', 'es2023', '--module', 'node20'];
+  const strict = ['--noEmit', '--strict', '--target', 'es2025', '--module', 'nodenext'];
   const words = [compiler, ...strict, '--types', 'node', ...flags, ...Object.keys(files)];
   const { status, stdout, stderr } = spawnSync(process.execPath, words, {
     cwd: folder,

@@ -49,6 +49,10 @@ const bans: readonly Ban[] = [
     say: '`rmSync`, which may delete nothing on Windows; use removeTree',
     holds: inProduct,
   },
+  {
+    pattern: /(?<!await )\bfc\.assert\(/g,
+    say: 'a property that is not awaited, and so cannot fail',
+  },
   { pattern: /\btest\.skip\b/g, say: 'a skip without a name; use testIf' },
   {
     pattern:

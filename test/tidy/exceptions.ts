@@ -3,13 +3,7 @@
  * no longer excuses anything fails the tidy test.
  */
 export type Rule =
-  | 'size'
-  | 'banned'
-  | 'dead'
-  | 'dropped'
-  | 'message'
-  | 'unused-export'
-  | 'export-star';
+  'size' | 'banned' | 'dead' | 'dropped' | 'message' | 'unused-export' | 'export-star';
 
 export interface Exception {
   readonly rule: Rule;

@@ -108,7 +108,7 @@ function lineOf({ kind, pod, why }) {
 // The first process of a container has no default handler.
 process.on('SIGTERM', () => process.exit(0));
 const probed = http.createServer((_, answer) => answer.end('ok\n'));
-for (let lastLine = ''; ; ) {
+for (let lastLine = ''; ;) {
   const step = await round().catch((error) => ({ kind: 'wait', why: error.message }));
   const line = lineOf(step);
   if (line !== lastLine) console.log(line);

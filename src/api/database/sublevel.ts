@@ -34,6 +34,7 @@ import {
   isOptions,
   type KeyOptions,
   keptKey,
+  type LevelHooks,
   ownOptions,
   type PutStreamOptions,
   type RunningCalls,
@@ -98,6 +99,7 @@ export type SublevelOptionsOf<KE extends EncodingOption, VE extends EncodingOpti
   Encodings<KE, VE>;
 
 export interface NestedSublevels {
+  hooks: LevelHooks<this>;
   /** As `Themis.sublevel`. */
   sublevel<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
     name: string | string[],

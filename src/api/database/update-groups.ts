@@ -126,7 +126,7 @@ export class UpdateGroups {
 
   /** Rejects in an outage, in which the remaining updates would time out one by one. */
   async #runAll(members: readonly WaitingUpdate[]): Promise<void> {
-    for (let next = 0; next < members.length; ) {
+    for (let next = 0; next < members.length;) {
       next += await this.#commit(members.slice(next, next + limits.updatesOfCommitMax));
       this.#store.order.progressed();
     }

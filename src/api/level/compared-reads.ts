@@ -117,7 +117,7 @@ class ComparedCursor implements StoreCursor {
 /** No rows mean that the cursor must be at its end. */
 async function firstDifference(rows: readonly Row[], cursor: StoreCursor) {
   if (rows.length === 0) return (await cursor.nextv(1))[0]?.[0];
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const page = await cursor.nextv(rows.length - at);
     if (page.length === 0) return rows[at]?.[0];
     for (const [key, value] of page.map(rowOf)) {

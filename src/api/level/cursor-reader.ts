@@ -191,7 +191,7 @@ export class CursorReader {
 
   async all(): Promise<EncodedItem[]> {
     let all: EncodedItem[] = [];
-    for (let left = this.#wanted; left > 0; ) {
+    for (let left = this.#wanted; left > 0;) {
       const items = await this.#page(Math.min(left, prefetch));
       if (items.length === 0) break;
       left -= items.length;

@@ -1,6 +1,12 @@
 /** A database and its sublevels: finds the level that a call names, and encodes its keys. */
 
-import { AbstractLevel, type Transcoder } from 'abstract-level';
+import {
+  type AbstractBatchOperation,
+  type AbstractDatabaseHooks,
+  AbstractLevel,
+  type AbstractOpenOptions,
+  type Transcoder,
+} from 'abstract-level';
 import {
   bufferOf,
   copiedPart,
@@ -18,6 +24,16 @@ import type { SignalOptions } from './signals.js';
 import { encodeTuple } from './tuple-keys.js';
 
 export type AnyLevel = AbstractLevel<Uint8Array, unknown, unknown>;
+
+/**
+ * abstract-level ties the operations that a hook adds to the class of the level, so that no
+ * subclass is an `AbstractLevel` to the compiler. These hooks take operations of any sublevel.
+ */
+export type LevelHooks<Level> = AbstractDatabaseHooks<
+  Level,
+  AbstractOpenOptions,
+  AbstractBatchOperation<unknown, unknown, unknown>
+>;
 
 /** Any sublevel with these key and value types, of whichever database. */
 export interface Sublevel<K, V> {

@@ -55,7 +55,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
         const holder = { kind: 'iterator', client: peerText(peer), holding } as const;
         const cursor = new PinnedCursor(found, store().pins, holder);
         opened = cursor;
-        for (let left = limit === 0 ? Number.POSITIVE_INFINITY : limit; left > 0; ) {
+        for (let left = limit === 0 ? Number.POSITIVE_INFINITY : limit; left > 0;) {
           const page = await cursor.nextv(Math.min(left, pageEntries));
           if (page.length === 0) return;
           left -= page.length;

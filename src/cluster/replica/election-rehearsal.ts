@@ -66,7 +66,7 @@ export function canElect(
       }
     }
   };
-  for (let nowMs = 0; nowMs < rehearsalMs; ) {
+  for (let nowMs = 0; nowMs < rehearsalMs;) {
     for (const node of nodes) step(node, { type: 'tick' }, nowMs);
     for (let next = sent.shift(); next !== undefined; next = sent.shift()) {
       step(next.to, next.event, nowMs);

@@ -219,7 +219,7 @@ export class CommandSender {
     let end = await leader.call((service) => service.confirm());
     for (let entries = firstWindowEntries; end > after; entries *= 2) {
       const start = Math.max(after, end - entries);
-      for (let at = start; at < end; ) {
+      for (let at = start; at < end;) {
         const page = await leader.call((service) => service.history(at, { gte: key, lte: key }));
         for (const logged of commandsIn(page)) return logged;
         if (page.upTo <= at) throw new ThemisError('THEMIS_UNAVAILABLE', 'The log lags behind.');

@@ -100,7 +100,7 @@ export async function askedOutcome(
 ): Promise<ThemisError | null> {
   const askedAgain = harmless('it is asked again, and in the end the caller gets the first error');
   const endMs = clock.monotonicMs() + (point === null ? askMs : limits.leaderWaitMs);
-  for (let isOver = hasEnded; clock.monotonicMs() < endMs && !home.leader.isClosed; ) {
+  for (let isOver = hasEnded; clock.monotonicMs() < endMs && !home.leader.isClosed;) {
     if (point !== null) {
       isOver ||= (await isBallotOver(home, point).catch(askedAgain)) === true;
       const isWritten = isOver ? await isLogged(home, name, point).catch(askedAgain) : null;
@@ -160,7 +160,7 @@ async function receiptIndex(
   // Confirmed by a majority: the log of a deposed leader may end before the receipt.
   const end = await leader.call((service) => service.confirm());
   const key = receiptKey(name);
-  for (let after = sent.version; after < end; ) {
+  for (let after = sent.version; after < end;) {
     const page = await leader.call((service) => service.history(after, { gte: key, lte: key }));
     if (page.commands.length > 0) return page.commands.versionAt(0);
     if (page.upTo <= after) return null;

@@ -189,7 +189,7 @@ export class CutMover {
       if (from === undefined || to === undefined) throw cannotMove('a shard was split');
       const leader = this.#deps.leaderOf(shard);
       await leader.whenFound();
-      for (let version = from.version; version < to.version; ) {
+      for (let version = from.version; version < to.version;) {
         cut.checkOpen();
         const page = await changesAfter(leader, version, range);
         for (const commit of commitsOf(page)) {

@@ -128,7 +128,7 @@ export class RetriedCut implements Cut {
   async #take(taker: CutTaker, first: Promise<unknown> | null, pending: CutPending): Promise<void> {
     const ended = pending();
     try {
-      for (let ready = first; ; ) {
+      for (let ready = first; ;) {
         if (ready !== null) await ready;
         try {
           if (this.#state.kind !== 'trying') this.#enter({ kind: 'trying', cut: taker.take() });

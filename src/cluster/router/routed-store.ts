@@ -531,7 +531,7 @@ export class RoutedStore implements DataStore {
   /** Waits for the outcome of the sent writes of these keys, because a commit bypasses sessions. */
   async #flush(keys: readonly Uint8Array[], isMoved = false): Promise<void> {
     // A new slot map hands the writes of a session over to other shards.
-    for (let slots: SlotMap | null = null; slots !== this.#slots; ) {
+    for (let slots: SlotMap | null = null; slots !== this.#slots;) {
       slots = this.#slots;
       const shards = new Set(keys.map((key) => this.shardOf(key)));
       await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));

@@ -28,7 +28,7 @@ export class SentStream implements ValueStream {
   }
 
   async write(chunk: Uint8Array): Promise<void> {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       assert(this.#chunks.bytes <= limits.valueBytesMax, 'a part is bounded');
       if (this.#chunks.bytes === limits.valueBytesMax) await this.#cut();
       const end = at + limits.valueBytesMax - this.#chunks.bytes;

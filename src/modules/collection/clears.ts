@@ -46,7 +46,7 @@ const clock = nodeClock();
 /** Resolves with the number of deleted records. */
 export async function clearAtOnce(tx: ByteTransaction, cleared: ClearedRecords): Promise<number> {
   let deleted = 0;
-  for (let span: StoredSpan | null = cleared.span; span !== null; ) {
+  for (let span: StoredSpan | null = cleared.span; span !== null;) {
     const step = await scanStep(tx, cleared.layout, span);
     await deleteStep(tx, cleared, step, {});
     deleted += step.keys.length;

@@ -46,7 +46,7 @@ export async function* outcomeSlices(
   checks: RecordChecks,
   records: readonly ScannedRecord[],
 ): AsyncGenerator<RecordOutcome[]> {
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     const endMs = clock.monotonicMs() + sliceMs;
     const slice: (RecordOutcome | Promise<RecordOutcome>)[] = [];
     let [bytes, waiting] = [0, 0];

@@ -111,7 +111,7 @@ export async function commitStep(
   let recordsMax = step.length;
   do {
     let part = lastExpiringFirst.slice(done, done + recordsMax);
-    for (let isCommitted = false; !isCommitted; ) {
+    for (let isCommitted = false; !isCommitted;) {
       let attempts = 0;
       try {
         await transact(async (tx) => {

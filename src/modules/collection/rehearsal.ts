@@ -88,7 +88,7 @@ class UpgradeRehearsal {
 
   async run(): Promise<StoredIndex[]> {
     const { fingerprintBytes = fingerprintBytesMax } = this.#options;
-    for (let first = 0; first < bucketCount && this.#faults.size === 0; ) {
+    for (let first = 0; first < bucketCount && this.#faults.size === 0;) {
       const round = new FingerprintRound(first, fingerprintBytes);
       const suspects = await this.#findSuspects(round);
       if (suspects.size > 0) await this.#findConflicts(suspects);

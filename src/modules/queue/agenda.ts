@@ -26,7 +26,7 @@ export class Agenda {
   }
 
   async #findTiers(): Promise<void> {
-    for (let from: JobSlot = ['tier']; ; ) {
+    for (let from: JobSlot = ['tier']; ;) {
       const [slot] = await this.#scan(['tier'], from, 1);
       if (slot === undefined) return;
       this.windowFor(slot);

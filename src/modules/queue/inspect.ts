@@ -58,7 +58,7 @@ export async function readStats(store: JobStore, nowMs: number): Promise<QueueSt
 /** Reads the first delays and claims, and the first slots of each priority. */
 async function oldestSlotMs({ slots }: JobStore): Promise<number> {
   let oldestMs = Infinity;
-  for (let gte: JobSlot = ['at']; ; ) {
+  for (let gte: JobSlot = ['at']; ;) {
     const page: JobSlot[] = await slots.keys({ gte, lt: ['stop'], limit: pageJobs }).all();
     oldestMs = Math.min(oldestMs, ...page.map(timeIn));
     const last = page[pageJobs - 1];
@@ -81,7 +81,7 @@ export async function* readJobs(
   }
   for (const range of slotRanges(nowMs)[status]) {
     await using slots = store.slots.keys(range);
-    for (let page = await slots.nextv(pageJobs); page.length > 0; ) {
+    for (let page = await slots.nextv(pageJobs); page.length > 0;) {
       const texts = await store.states.getMany(page.map((slot) => jobStateKey(idIn(slot), slot)));
       for (const [at, slot] of page.entries()) {
         const state = parseState(texts[at], slot);

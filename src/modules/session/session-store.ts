@@ -131,7 +131,7 @@ function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
   /** Visits the sessions that have not ended, a page at a time. Resolves with their number. */
   async function each(visit?: (id: string, session: object) => unknown): Promise<number> {
     await using entries = sessions.iterator();
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       const page = await entries.nextv(pageSessions);
       if (page.length === 0) return count;
       const visits = page.flatMap(([id, session]) => {

@@ -14,7 +14,7 @@ export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
     source: `etcd at ${address.hosts.join(', ')}`,
     async resolve(signal) {
       const endpoints: Endpoint[] = [];
-      for (let key = range.key; endpoints.length < limits.endpointsMax; ) {
+      for (let key = range.key; endpoints.length < limits.endpointsMax;) {
         const body = { ...range, key, limit: limits.endpointsMax };
         const answer = await gateway.call('/v3/kv/range', body, signal);
         const at = Number(member(member(answer, 'header'), 'revision'));

@@ -390,7 +390,7 @@ export class ConfinedCalls {
       unfinishedCommits: async (shard, wanted) => {
         const own = [];
         // A short page ends the listing, so the page must be filled from those that follow.
-        for (let next = wanted; own.length < unfinishedPageParts; ) {
+        for (let next = wanted; own.length < unfinishedPageParts;) {
           const parts = await run(methods.unfinishedCommits, shard, next);
           own.push(...parts.filter(({ id }) => isOwnTransaction(this.#confinement, id)));
           const last = parts[unfinishedPageParts - 1];

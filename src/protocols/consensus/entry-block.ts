@@ -195,7 +195,7 @@ export class EntryBlock {
   /** Whether an entry is of this kind, and its payload passes `test`. Allocates nothing. */
   hasKind(kind: EntryKind, test?: PayloadTest): boolean {
     const view = this.#frameView;
-    for (let offset = 0; offset < view.byteLength; ) {
+    for (let offset = 0; offset < view.byteLength;) {
       const bytes = view.getUint32(offset, true);
       const isOfKind = view.getUint8(offset + at.kind) === kind;
       if (isOfKind && (test?.(this.frames, offset + frameHeaderBytes, bytes) ?? true)) return true;

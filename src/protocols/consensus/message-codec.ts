@@ -64,7 +64,7 @@ export function encodePacket(
 export function decodePacket(bytes: Uint8Array, clusterId: Uint8Array, kernel: Kernel): Envelope[] {
   const envelopes: Envelope[] = [];
   const reader = new ByteReader(what, bytes);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (envelopes.length === limits.packetMessagesMax)
       throw invalidMessage(what, 'it is one of too many');
     if (at + headerBytes > bytes.length) throw invalidMessage(what, 'it is cut off');

@@ -45,7 +45,7 @@ export async function acquire(
   signal.throwIfAborted();
   signal.addEventListener('abort', withdraw);
   try {
-    for (let lateGrants = 0; lateGrants < limits.leaseLateGrantsMax; ) {
+    for (let lateGrants = 0; lateGrants < limits.leaseLateGrantsMax;) {
       const sentMs = clock.monotonicMs();
       // JSON has no infinity.
       const waitMs = Math.min(Math.max(0, endMs - sentMs), 2 * limits.leaseRequestMs);

@@ -119,7 +119,7 @@ export class SlotMap {
   #write(body: BodyWriter): void {
     body.varint(formatVersion);
     body.varint(this.version);
-    for (let from = 0; from < limits.slots; ) {
+    for (let from = 0; from < limits.slots;) {
       const { shard, epoch } = this.#at(from);
       let to = from + 1;
       while (to < limits.slots && sameOwner(this.#at(to), this.#at(from))) to++;

@@ -40,7 +40,7 @@ export class MergedCursor implements StoreCursor {
   async nextv(count: number): Promise<StoreEntry[]> {
     this.#seekAll();
     const entries: StoreEntry[] = [];
-    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
+    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes;) {
       if (this.#sources.some(isEmpty)) {
         await fill(this.#sources, count);
         assert(!this.#sources.some(isEmpty), 'every unfinished shard has a buffered entry');

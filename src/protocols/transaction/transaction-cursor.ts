@@ -66,7 +66,7 @@ export class TransactionCursor implements StoreCursor {
     const entries: StoreEntry[] = [];
     let hidden = 0;
     // Only stored entries count toward the byte limit: own writes are in memory anyway.
-    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes; ) {
+    for (let bytes = 0; entries.length < count && bytes < limits.mergedPageBytes;) {
       if (this.#storedAt === this.#stored.length && !this.#isDone) {
         // Fetch more while own deletes hide the stored entries: each fetch may be a round trip.
         await this.#fetch(Math.max(count - entries.length, hidden));

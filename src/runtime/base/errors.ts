@@ -136,15 +136,7 @@ export type ErrorCode = keyof typeof registry;
 export const errorCodes: Readonly<Record<ErrorCode, ErrorTraits>> = registry;
 
 export type ErasureCause =
-  | 'reader'
-  | 'transaction'
-  | 'node'
-  | 'replica'
-  | 'damage'
-  | 'split'
-  | 'device'
-  | 'table'
-  | 'log';
+  'reader' | 'transaction' | 'node' | 'replica' | 'damage' | 'split' | 'device' | 'table' | 'log';
 
 /** One cause that has held an erasure back, with its node and shard in a cluster. */
 export interface ErasureHold {

@@ -29,8 +29,7 @@ export interface BucketLocation {
 }
 
 export type ArchiveLocation =
-  | { readonly kind: 'folder'; readonly location: string }
-  | BucketLocation;
+  { readonly kind: 'folder'; readonly location: string } | BucketLocation;
 
 export const archiveOptionNames = ['archive', 'archiveKeyFile', 'archiveRetentionSeconds'] as const;
 

@@ -60,7 +60,7 @@ function groupOf({ coefficients, sources, targets }: ShardProduct, first: number
   const rows = Array.from(targets.subarray(first, first + outputs), (_, output) => first + output);
   const fitting = [...tiles.entries()].filter(([, [height]]) => height === rows.length);
   const passes: WasmPass[] = [];
-  for (let j = 0; j < sources.length; ) {
+  for (let j = 0; j < sources.length;) {
     const left = sources.length - j;
     const [tile, [, width]] = must(
       fitting.find(([, [, candidate]]) => candidate <= left),

@@ -112,7 +112,8 @@ export class ResidentThread implements ThreadPart {
     const port = this.#workerPort;
     let outcome: Outcome<T>;
     try {
-      const started = this.#piscina.run({ argument, port }, { transferList: [port] });
+      // piscina's types take the last overload of `postMessage` for the list.
+      const started = this.#piscina.run({ argument, port }, { transferList: [port] as never });
       // piscina never settles a task whose thread exited before it was ready.
       outcome = await Promise.race([started, this.#exited.promise]);
     } catch (error) {

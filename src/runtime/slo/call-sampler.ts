@@ -15,9 +15,7 @@ import { type CallKind, callKinds, type KindNumber } from './tally.js';
 
 /** A key, or the keys or operations of a call. They are read only when the call begins. */
 export type SampledKeys =
-  | string
-  | Uint8Array
-  | readonly (Uint8Array | { readonly key: Uint8Array })[];
+  string | Uint8Array | readonly (Uint8Array | { readonly key: Uint8Array })[];
 
 export interface CallSubject {
   readonly keys?: SampledKeys | undefined;

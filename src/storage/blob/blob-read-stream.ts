@@ -28,7 +28,7 @@ export async function* readInChunks(
   read: (range: StripeRange) => Promise<Buffer>,
 ): AsyncGenerator<Buffer, void, undefined> {
   const ahead: Promise<Buffer>[] = [];
-  for (let next = 0; next < ranges.length || ahead.length > 0; ) {
+  for (let next = 0; next < ranges.length || ahead.length > 0;) {
     while (next < ranges.length && ahead.length < limits.blobStreamStripes) {
       const range = must(ranges[next], 'the range is one of them');
       const chunk = read(range);

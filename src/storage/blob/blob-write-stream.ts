@@ -47,7 +47,7 @@ export class BlobWriteStream implements PartSource {
       throw error;
     }
     this.#length += chunk.length;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#filled === this.#gathered.length) {
         await this.#room.wait();
         this.#checkOpen();

@@ -12,7 +12,7 @@ export async function* catalogPages(
   catalog: BlobListing,
   first: number,
 ): AsyncGenerator<readonly BlobEntry[]> {
-  for (let after = first; ; ) {
+  for (let after = first; ;) {
     const entries = await catalog.list(after, limits.surveyBatch);
     const last = entries.at(-1);
     if (last === undefined) return;
@@ -50,7 +50,7 @@ export class CatalogLookup {
 async function findAll(catalog: BlobListing, blobs: number[]): Promise<(BlobEntry | null)[]> {
   const found = new Map<number, BlobEntry>();
   const wanted = blobs.toSorted((a, b) => a - b);
-  for (let at = 0; at < wanted.length; ) {
+  for (let at = 0; at < wanted.length;) {
     const first = wanted[at] as number;
     // Blob numbers are dense, so this range contains few others.
     const beyond = wanted.findIndex((blob) => blob >= first + wanted.length);

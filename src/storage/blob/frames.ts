@@ -99,7 +99,7 @@ export function decompressFrames(
 function bytesIn(slab: Uint8Array, stripe: FilledStripe, from: number, length: number): Uint8Array {
   const bytes = fragmentLength(stripe, stripe.length);
   const pieces: Uint8Array[] = [];
-  for (let at = from; at < from + length; ) {
+  for (let at = from; at < from + length;) {
     const fragment = stripe.offset + Math.floor(at / bytes) * strideOf(bytes) + limits.blockBytes;
     const count = Math.min(from + length - at, bytes - (at % bytes));
     pieces.push(slab.subarray(fragment + (at % bytes), fragment + (at % bytes) + count));

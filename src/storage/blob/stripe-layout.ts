@@ -159,7 +159,7 @@ export function stripeRanges(layout: BlobLayout, start: number, end: number): St
   assert(start >= 0 && start <= end && end <= layout.length, 'the range is one of the value');
   const { stripeBytes } = layout;
   const ranges: StripeRange[] = [];
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const stripe = Math.floor(at / stripeBytes);
     const base = stripe * stripeBytes;
     const to = Math.min(end - base, stripeBytes);
@@ -179,7 +179,7 @@ export function fragmentRanges(
   blockBytes: number,
 ): FragmentRange[] {
   const ranges: FragmentRange[] = [];
-  for (let at = range.from; at < range.to; ) {
+  for (let at = range.from; at < range.to;) {
     const number = Math.floor(at / fragmentBytes);
     const base = number * fragmentBytes;
     const from = Math.floor((at - base) / blockBytes) * blockBytes;

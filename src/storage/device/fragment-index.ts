@@ -121,7 +121,7 @@ export class FragmentIndex {
   remove(name: FragmentName, spot: FragmentSpot): IndexedFragment | null {
     const bucket = this.#bucketOf(name);
     let before = 0;
-    for (let entry = this.#buckets[bucket] as number; entry !== 0; ) {
+    for (let entry = this.#buckets[bucket] as number; entry !== 0;) {
       const next = this.#word(entry, 0);
       if (this.#isNamed(entry, name) && this.#isAt(entry, spot)) {
         const removed = this.#fragmentAt(entry);

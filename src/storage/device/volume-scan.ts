@@ -53,7 +53,7 @@ export function scanVolume(deps: VolumeScanDeps): ScannedVolume {
   let end = volumeDataOffset;
   // Read one block at a time while skipping long fragments; otherwise a whole window.
   let ahead: number = limits.blockBytes;
-  for (let at = volumeDataOffset; at + limits.blockBytes <= size; ) {
+  for (let at = volumeDataOffset; at + limits.blockBytes <= size;) {
     const start = window.offsetOf(at, ahead);
     const header = start < 0 ? null : headerAt(window.bytes, start, deps);
     const behind = header === null ? size + 1 : at + fragmentFootprint(header.bytes);

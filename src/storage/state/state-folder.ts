@@ -93,9 +93,7 @@ interface UnfitState {
 }
 
 export type FolderVerdict =
-  | ({ readonly kind: 'usable' } & OpenedState)
-  | { readonly kind: 'absent' }
-  | UnusableState;
+  ({ readonly kind: 'usable' } & OpenedState) | { readonly kind: 'absent' } | UnusableState;
 
 const unfinished = 'it was left unfinished';
 

@@ -145,7 +145,7 @@ function* staleKeys(
   const upper = runs.slice(0, -1);
   try {
     let from: Uint8Array = new Uint8Array(0);
-    for (let splits = 0; ; ) {
+    for (let splits = 0; ;) {
       let split = splitKeys[splits];
       while (split !== undefined && compareKeys(split, from) < 0) split = splitKeys[++splits];
       let key = split;

@@ -57,7 +57,7 @@ export function findDeadValue(query: DeadValueQuery, files: FolderFiles): DeadVa
 function search(runs: readonly RunCursor[], query: DeadValueQuery): DeadValueStep {
   const { from, sequence, bytesMax, findsTombstones } = query;
   const heads = runs.map((run) => run.seek(from));
-  for (let bytes = 0; ; ) {
+  for (let bytes = 0; ;) {
     const key = lowestKey(heads);
     if (key === undefined) return { kind: 'end' };
     if (bytes >= bytesMax) return { kind: 'more', next: Uint8Array.from(key) };

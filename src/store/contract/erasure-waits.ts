@@ -31,7 +31,7 @@ export class ErasureWaits {
 
   /** Polls a condition, and resolves with its last result. Only the pauses count as waiting. */
   async until(subject: WaitSubject, holds: () => Promise<boolean> | boolean): Promise<boolean> {
-    for (let pausedMs = 0; !(await holds()); ) {
+    for (let pausedMs = 0; !(await holds());) {
       if (pausedMs >= waitsMs[subject]) this.#failed.add(subject);
       if (this.#failed.has(subject)) return false;
       const pauseMs = Math.min(Math.max(pauseMsMin, pausedMs), pauseMsMax);

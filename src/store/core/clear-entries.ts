@@ -64,7 +64,7 @@ export async function clearEntries(
     deleted += isDeleted ? keys.length : await deleteOlder(store, metrics, keys, upTo);
   };
   try {
-    for (let left = limit; left > 0; ) {
+    for (let left = limit; left > 0;) {
       const keys = await nextKeys(cursor, Math.min(left, keysMax));
       if (keys.length === 0) break;
       left -= keys.length;
@@ -80,7 +80,7 @@ export async function clearEntries(
 /** Joins several pages, since a page of long values has few keys. None only at the end. */
 async function nextKeys(cursor: StoreCursor, count: number): Promise<Uint8Array[]> {
   const keys: Uint8Array[] = [];
-  for (let bytes = 0; keys.length < count && bytes < keyBytesMax; ) {
+  for (let bytes = 0; keys.length < count && bytes < keyBytesMax;) {
     const entries = await nextIn(cursor, keysOnly, count - keys.length);
     if (entries.length === 0) break;
     for (const [key] of entries) {

@@ -120,7 +120,7 @@ export class AroundLost implements StoreCursor {
   #nextMargin(unread: KeyInterval): KeyInterval {
     const start = this.#isReverse ? unread.to : unread.from;
     this.#margin ??= { start: start ?? reservedKeysStart, failures: 0 };
-    for (const margin = this.#margin; ; ) {
+    for (const margin = this.#margin; ;) {
       const prefix = margin.start.subarray(0, Math.max(0, margin.start.length - margin.failures++));
       const keys = this.#isReverse
         ? { from: prefix, to: null }

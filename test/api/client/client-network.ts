@@ -82,7 +82,7 @@ export class Link {
       this.received += bytes.length;
       near.write(bytes);
     });
-    near.on('data', (bytes) => {
+    near.on('data', (bytes: Buffer) => {
       if (bytes.length > this.burstBytesMax) for (const socket of [near, far]) socket.cork();
       if (this.bytesPerSecond === Number.POSITIVE_INFINITY) far.write(bytes);
       else void this.#trickle(bytes, near, far);

@@ -5,7 +5,7 @@
  */
 import { deepStrictEqual } from 'node:assert';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storeOf } from '../../../src/api/database/copied-store.js';
@@ -18,6 +18,7 @@ import {
   type ListStep,
   type RecordedTransaction,
 } from '../../../src/tools/checker/index.js';
+import { withErrorInReport } from '../../fixtures/properties.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { asAnother } from '../../promises/trial.js';
 
@@ -164,7 +165,7 @@ async function run(
     seen.push([entry?.value, entry?.version, entry?.expiresMs !== undefined]);
   }
   await db.put('end', name);
-  for (let isEnd = false; !isEnd; ) {
+  for (let isEnd = false; !isEnd;) {
     const { version, changes } = must((await watch.next()).value, 'the watch is open');
     seen.push([version, changes.map(({ type, key }) => `${type} ${key}`)]);
     isEnd = changes[0]?.key === 'end';
@@ -175,13 +176,13 @@ async function run(
 test('results, errors and logs are the same with and without immediate writes', async () => {
   const subjects = await Promise.all([true, false].map(openSubject));
   let programs = 0;
-  const property = fc.asyncProperty(program, async (one) => {
+  const property = fc.property(program, async (one) => {
     const name = `p${programs++}`;
     const [immediate, general] = await Promise.all(subjects.map((each) => run(each, one, name)));
     deepStrictEqual(immediate, general);
   });
   try {
-    await fc.assert(property, { numRuns: 30, endOnFailure: true, includeErrorInReport: true });
+    await fc.assert(property, { numRuns: 30, endOnFailure: true, ...withErrorInReport });
     assert.ok((subjects[0]?.proposed ?? 0) > 0, 'writes were immediate');
   } finally {
     for (const { db } of subjects) await db.close();
@@ -214,54 +215,51 @@ test('lean and general transactions and conditional writes are serializable toge
   });
   const starts = [...collidingStarts(), 'other'];
   let rounds = 1_000;
-  const property = fc.asyncProperty(
-    fc.array(call, { minLength: 30, maxLength: 40 }),
-    async (calls) => {
-      const round = rounds++;
-      const keyAt = (at: number) => `${starts[at]}${round}`;
-      const history: RecordedTransaction[] = [];
-      let time = 0;
-      const append = async (process: number, one: ValueOf<typeof call>): Promise<void> => {
-        const [read, written, invokedAt] = [keyAt(one.read), keyAt(one.written), time++];
-        let steps: ListStep[] = [];
-        const appended = (list: number[]): string => {
-          steps.push(
-            { f: 'read', key: written, list },
-            { f: 'append', key: written, value: invokedAt },
-          );
-          return JSON.stringify([...list, invokedAt]).padEnd(one.isLarge ? inlineBytesMax + 1 : 0);
-        };
-        const callback = async (tx: Transaction): Promise<void> => {
-          steps = [{ f: 'read', key: read, list: listOf(await tx.get(read)) }];
-          const old = listOf(await tx.get(written));
-          for (let left = one.delay; left > 0; left--) await null;
-          if (one.kind === 'upgraded') await tx.has(written);
-          if (one.kind === 'paused') await setImmediate();
-          await tx.put(written, appended(old));
-          steps.push({ f: 'read', key: read, list: listOf(await tx.get(read)) });
-        };
-        let outcome: 'committed' | 'aborted' = 'committed';
-        if (one.kind === 'conditional') {
-          const old = await db.getEntry(written);
-          const terms = old === undefined ? { ifAbsent: true } : { ifVersion: old.version };
-          await db.put(written, appended(listOf(old?.value)), terms).catch((error: unknown) => {
-            assert.is(codeOf(error), 'THEMIS_VERSION_CONFLICT');
-            outcome = 'aborted';
-          });
-        } else {
-          const signal = one.kind === 'general' ? new AbortController().signal : undefined;
-          await db.transaction(callback, { signal });
-        }
-        history.push({ process, steps, outcome, invokedAt, returnedAt: time++ });
+  const property = fc.property(fc.array(call, { minLength: 30, maxLength: 40 }), async (calls) => {
+    const round = rounds++;
+    const keyAt = (at: number) => `${starts[at]}${round}`;
+    const history: RecordedTransaction[] = [];
+    let time = 0;
+    const append = async (process: number, one: ValueOf<typeof call>): Promise<void> => {
+      const [read, written, invokedAt] = [keyAt(one.read), keyAt(one.written), time++];
+      let steps: ListStep[] = [];
+      const appended = (list: number[]): string => {
+        steps.push(
+          { f: 'read', key: written, list },
+          { f: 'append', key: written, value: invokedAt },
+        );
+        return JSON.stringify([...list, invokedAt]).padEnd(one.isLarge ? inlineBytesMax + 1 : 0);
       };
-      const processes = [0, 1, 2, 3].map(async (process) => {
-        for (const one of calls.filter((_, at) => at % 4 === process)) await append(process, one);
-      });
-      await Promise.all(processes);
-      deepStrictEqual(findAnomalies(history), []);
-    },
-  );
-  await fc.assert(property, { numRuns: 30, endOnFailure: true, includeErrorInReport: true });
+      const callback = async (tx: Transaction): Promise<void> => {
+        steps = [{ f: 'read', key: read, list: listOf(await tx.get(read)) }];
+        const old = listOf(await tx.get(written));
+        for (let left = one.delay; left > 0; left--) await null;
+        if (one.kind === 'upgraded') await tx.has(written);
+        if (one.kind === 'paused') await setImmediate();
+        await tx.put(written, appended(old));
+        steps.push({ f: 'read', key: read, list: listOf(await tx.get(read)) });
+      };
+      let outcome: 'committed' | 'aborted' = 'committed';
+      if (one.kind === 'conditional') {
+        const old = await db.getEntry(written);
+        const terms = old === undefined ? { ifAbsent: true } : { ifVersion: old.version };
+        await db.put(written, appended(listOf(old?.value)), terms).catch((error: unknown) => {
+          assert.is(codeOf(error), 'THEMIS_VERSION_CONFLICT');
+          outcome = 'aborted';
+        });
+      } else {
+        const signal = one.kind === 'general' ? new AbortController().signal : undefined;
+        await db.transaction(callback, { signal });
+      }
+      history.push({ process, steps, outcome, invokedAt, returnedAt: time++ });
+    };
+    const processes = [0, 1, 2, 3].map(async (process) => {
+      for (const one of calls.filter((_, at) => at % 4 === process)) await append(process, one);
+    });
+    await Promise.all(processes);
+    deepStrictEqual(findAnomalies(history), []);
+  });
+  await fc.assert(property, { numRuns: 30, endOnFailure: true, ...withErrorInReport });
 });
 
 test('a write of the same tick conflicts, even below another key with its hash', async () => {

@@ -1,5 +1,5 @@
 /** Puts without options take a shorter way than those with options, and must write the same. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
@@ -18,7 +18,7 @@ test('well-formed strings are stored as UTF-8, by a put and by a transaction', a
   const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
   const stored = (key: string) => db.get<Buffer, Buffer>(Buffer.from(key), asBytes);
   const whole = strings.map((text) => text.toWellFormed());
-  const property = fc.asyncProperty(whole, whole, async (key, value) => {
+  const property = fc.property(whole, whole, async (key, value) => {
     await db.put(key, value);
     assert.equal(await stored(key), Buffer.from(value));
     await db.transaction(async (tx) => {
@@ -31,9 +31,9 @@ test('well-formed strings are stored as UTF-8, by a put and by a transaction', a
   await fc.assert(property).finally(() => db.close());
 });
 
-test('a name has the bytes of its key, whichever keys were named before', () => {
+test('a name has the bytes of its key, whichever keys were named before', async () => {
   const keys = fc.array(fc.uint8Array({ maxLength: 3 }), { minLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(keys, (all) => [...all, ...all].every((key) => keyOf(nameOf(key)).equals(key))),
   );
 });

@@ -26,7 +26,7 @@ const logThreads: WorkerThreads.Worker[] = [];
 let onStarted: (role: Role, worker: WorkerThreads.Worker) => void = () => undefined;
 
 class KnownWorker extends threads.Worker {
-  override postMessage(message: unknown, transfer?: readonly WorkerThreads.TransferListItem[]) {
+  override postMessage(message: unknown, transfer?: readonly WorkerThreads.Transferable[]) {
     const isStart = typeof message === 'object' && message !== null && 'filename' in message;
     const role = /workers\/(log|state|compute|archive)\.c?js/.exec(
       isStart ? String(message.filename) : '',

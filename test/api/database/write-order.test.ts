@@ -2,7 +2,7 @@
  * Writes of any size that overlap leave what the same calls leave one after the other, with the
  * bytes that they were called with. fast-check prints the seed of a failure.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PlainStore } from '../../../src/store/core/plain-store.js';
@@ -135,7 +135,7 @@ function start(store: PlainStore, model: Model, one: Call, number: number): Prom
 
 test('calls that overlap leave what they leave one after the other', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(call, { maxLength: 25 }), fc.boolean(), async (calls, closes) => {
+    fc.property(fc.array(call, { maxLength: 25 }), fc.boolean(), async (calls, closes) => {
       const machine = newMachine();
       const { store } = await openOn(machine, onDevices);
       const model = new Model();
@@ -179,7 +179,7 @@ test('a stream that was called behind `clear` stays, although it ends later', as
 
 test('a write that resolved is read, or a later one', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(call, { maxLength: 15 }), async (calls) => {
+    fc.property(fc.array(call, { maxLength: 15 }), async (calls) => {
       const { store } = await openOn(newMachine(), onDevices);
       const model = new Model();
       const checked = calls.map(async (one, number) => {

@@ -1,5 +1,5 @@
 /** The lean stage of iterators against abstract-level's methods, and against a history. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, Themis } from '../../../src/index.js';
@@ -131,7 +131,7 @@ class Reader {
 test('random programs have the same outcomes with and without the lean stage', async () => {
   await using db = await open(temporaryFolder(), small);
   await db.put('~ballast', 'b'.repeat(60_000));
-  const property = fc.asyncProperty(program, async (given) => {
+  const property = fc.property(program, async (given) => {
     const { path, keyEncoding, keyOf, prefix } = given.level;
     const levelOf = async (): Promise<Themis> => {
       const parent = (path.length > 1 ? db.sublevel(path[0] as string) : db) as Themis;

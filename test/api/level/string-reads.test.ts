@@ -1,5 +1,5 @@
 /** Reads that decode strings without Buffers equal those that decode Buffers. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, Themis } from '../../../src/index.js';
@@ -34,7 +34,7 @@ test('any bytes are read as the string of their Buffer, by every kind of read', 
   const put = fc.record({ key: bytes, value: bytes, ttlMs: fc.constantFrom(undefined, 1e9) });
   const read = { reverse: fc.boolean(), limit: fc.integer({ min: -1, max: 30 }) };
   const step = fc.record({ puts: fc.array(put), isNested: fc.boolean(), ...read });
-  const property = fc.asyncProperty(step, async ({ puts, isNested, ...range }) => {
+  const property = fc.property(step, async ({ puts, isNested, ...range }) => {
     const level = (isNested ? sublevel : db) as Themis;
     await level.batch(
       puts.map((one) => ({ type: 'put', ...one }) as const),

@@ -1,6 +1,6 @@
 /** Tuples sort as their elements do, and survive their text for people. */
 import { deepStrictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -17,7 +17,7 @@ const bytes = fc.uint8Array().map((array) => Buffer.from(array));
 const strings = fc.oneof(fc.string(), fc.string({ unit: 'binary', maxLength: 2_000, size: 'max' }));
 const tuples = fc.array(fc.oneof(bigints, dates, numbers, bytes, strings, fc.boolean()));
 
-test('a tuple comes back from its bytes and from its text', () => {
+test('a tuple comes back from its bytes and from its text', async () => {
   const property = fc.property(tuples, fc.constantFrom('', '!a!', '!a!!b!'), (tuple, sublevels) => {
     deepStrictEqual(decodeTuple(encodeTuple(tuple)), [...tuple]);
     const key = encodeTuple(tuple, Buffer.from(sublevels));
@@ -25,15 +25,15 @@ test('a tuple comes back from its bytes and from its text', () => {
     if (text === null) assert.not.match(key.toString(), /[\0\ufffd]/);
     else deepStrictEqual(parseTupleKey(text), key);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-test('bigints, dates and numbers sort by their values', () => {
+test('bigints, dates and numbers sort by their values', async () => {
   for (const values of [bigints, dates, numbers] as fc.Arbitrary<bigint | Date | number>[]) {
     const property = fc.property(values, values, (a, b) => {
       assert.is(encodeTuple([a, 1]).compare(encodeTuple([b, 1])), a < b ? -1 : a > b ? 1 : 0);
     });
-    fc.assert(property, { numRuns: 500 });
+    await fc.assert(property, { numRuns: 500 });
   }
 });
 

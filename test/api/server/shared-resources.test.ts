@@ -326,7 +326,7 @@ test('the node takes back the oldest snapshots of the client that holds most', a
     };
     const holdAll = async (one: Client) => {
       const reads = [];
-      for (let read = await hold(one); ; ) {
+      for (let read = await hold(one); ;) {
         reads.push(read);
         try {
           read = await hold(one);

@@ -34,7 +34,7 @@ function leftovers(world: NodeWorld): number {
 /** Findings that no fault explains would stay. */
 async function untilHealthy(world: NodeWorld): Promise<void> {
   const [seen] = [...world.running.values()] as [RunningNode];
-  for (let health = await seen.health(); health.verdict !== 'healthy'; ) {
+  for (let health = await seen.health(); health.verdict !== 'healthy';) {
     assert.not.match(health.findings.join(), /rebuilt/);
     await pass(20);
     health = await seen.health();

@@ -129,7 +129,7 @@ export class NodeWorld {
   async change(change: ClusterChange): Promise<void> {
     const calls = this.land.links();
     try {
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const asked = [...this.running.values()].map(({ address }) => {
           return calls.callsOf(address).change(change);
         });

@@ -148,7 +148,7 @@ test('a clear during splits deletes all, or says that its outcome is unknown', a
 async function split(world: NodeWorld, shard: number): Promise<void> {
   const before = shardsOf(world);
   // Refused until the slots of the one before have moved.
-  for (let isBegun = false; !isBegun; ) {
+  for (let isBegun = false; !isBegun;) {
     isBegun = await world.change({ kind: 'split', shard }).then(
       () => true,
       (error: unknown) => {

@@ -57,7 +57,7 @@ test('values from before and after the zones outlive three of five nodes in one 
     for (const node of nodes) await world.start(node, { zone: 'aaabc'.charAt(node - 1) });
     await world.until(() => [4, 5].every((node) => isSettled(world, node)));
     await write(world, keys.slice(8));
-    for (let counts: number[] = []; counts.slice(3).join() !== '16,16'; ) {
+    for (let counts: number[] = []; counts.slice(3).join() !== '16,16';) {
       await pass(20);
       counts = await fragmentsOf(world);
     }

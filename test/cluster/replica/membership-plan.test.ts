@@ -1,5 +1,5 @@
 /** Any members become any others by changes that never leave the group with fewer voters. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { changesTo } from '../../../src/cluster/replica/membership-reconciler.js';
@@ -16,8 +16,8 @@ function voters({ members }: Membership): number {
 
 const nodes = fc.uniqueArray(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 5 });
 
-test('members become those that are wanted, and joining comes first', () => {
-  fc.assert(
+test('members become those that are wanted, and joining comes first', async () => {
+  await fc.assert(
     fc.property(nodes, nodes, fc.integer({ min: 1, max: 2 }), (before, after, incarnation) => {
       let membership = firstMembership(before.map((node) => ({ node, incarnation: 1 })));
       const wanted = after.map((node): MemberName => ({ node, incarnation }));

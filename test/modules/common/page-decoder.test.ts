@@ -1,7 +1,7 @@
 /** The page decoder gives the value of cbor-x, or none. */
 import { deepStrictEqual } from 'node:assert';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cborEncoding, PageDecoder, unusual } from '../../../src/modules/common/index.js';
@@ -66,12 +66,12 @@ function encoded(value: unknown): Buffer {
   return Buffer.from(text.replaceAll(standIn, '__proto__'), 'latin1');
 }
 
-test('it answers all records of JSON and dates, whatever their shapes', () => {
+test('it answers all records of JSON and dates, whatever their shapes', async () => {
   const record = fc.object({ key: names, values: usual, maxDepth: 2, maxKeys: 4 }).map(encoded);
-  fc.assert(fc.property(fc.array(record), (page) => compare(page) === page.length));
+  await fc.assert(fc.property(fc.array(record), (page) => compare(page) === page.length));
 });
 
-test('it never differs for other values, __proto__, cut input or changed bytes', () => {
+test('it never differs for other values, __proto__, cut input or changed bytes', async () => {
   const key = fc.oneof(names, fc.constantFrom(standIn, ''));
   const others = fc.constantFrom(
     '\ufeffmark',
@@ -95,7 +95,7 @@ test('it never differs for other values, __proto__, cut input or changed bytes',
     );
     answered += compare([bytes, ...changed]);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
   assert.ok(answered > 500, `${answered} values`);
 });
 

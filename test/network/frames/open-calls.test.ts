@@ -1,12 +1,12 @@
 /** Open calls behave like a map in the order of the calls. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { OpenCalls } from '../../../src/network/frames/caller.js';
 
-test('calls are found and listed, however long some stay and wherever numbers wrap', () => {
+test('calls are found and listed, however long some stay and wherever numbers wrap', async () => {
   const steps = fc.array(fc.tuple(fc.nat(200), fc.nat(200), fc.nat(9)), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.constantFrom(0, 2 ** 32 - 300), (rounds, first) => {
       const calls = new OpenCalls<{ number: number }>();
       const model = new Set<number>();

@@ -1,5 +1,5 @@
 /** Breakers: five failures open one, one probe at a time tests the peer, two successes close it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -71,9 +71,9 @@ test('one probe at a time, and late answers to earlier calls change nothing', ()
   }
 });
 
-test('a few failures among many successes never open it', () => {
+test('a few failures among many successes never open it', async () => {
   const calls = fc.array(fc.integer({ min: 1, max: 50 }), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(calls, (successes) => {
       const script = successes.map((count) => `-${'+'.repeat(count)}`).join(' ');
       assert.is(after(script).state.kind, 'closed');

@@ -17,7 +17,7 @@ import { SliceTurns } from '../../../src/runtime/io/index.js';
 import { VirtualTime } from './virtual-time.js';
 
 function takeAll(share: ClientShare, name: ResourceName, amount: number): ShareHolding[] {
-  for (const held: ShareHolding[] = []; ; ) {
+  for (const held: ShareHolding[] = []; ;) {
     try {
       held.push(share.take(name, amount));
     } catch (error) {

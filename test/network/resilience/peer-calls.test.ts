@@ -1,5 +1,5 @@
 /** Calls to peers that answer, fail, hang and come back, in virtual time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { CallAttempt } from '../../../src/network/resilience/attempt.js';
@@ -246,7 +246,7 @@ test('every call settles by its deadline, and leaves nothing behind', async () =
   };
   const peers = fc.record({ a: behaviour, b: behaviour, c: behaviour });
   const calls = fc.array(call, { maxLength: 20 });
-  await fc.assert(fc.asyncProperty(peers, calls, fc.nat(), run), { numRuns: 60 });
+  await fc.assert(fc.property(peers, calls, fc.nat(), run), { numRuns: 60 });
 });
 
 test.run();

@@ -1,5 +1,5 @@
 /** The budget bounds retries in every window, and the delays before them are spread. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RetryBudget } from '../../../src/network/resilience/call-policy.js';
@@ -33,9 +33,9 @@ test('the budget of a window comes back when the window has passed', () => {
   assert.ok(budget.take());
 });
 
-test('whatever happens, no window has more than its share', () => {
+test('whatever happens, no window has more than its share', async () => {
   const step = fc.record({ passMs: fc.nat(3_000), calls: fc.nat(50), wanted: fc.nat(20) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const clock = new ManualClock();
       const budget = new RetryBudget(clock);

@@ -1,5 +1,5 @@
 /** Wrong input on `themis/1`: a typed error or a closed socket, and bounded memory. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { greeting, RecordReader, recordKinds } from '../../../src/network/rpc/bare/records.js';
@@ -13,7 +13,7 @@ const request = record(message, Buffer.of(10, 1, 97));
 const get = Buffer.concat([opening('Get'), request, record(end)]);
 const invalid = 'THEMIS_MESSAGE_INVALID';
 const cutOff = [`farewell ${invalid}`, 'closed'];
-const settled = (): Promise<void> => new Promise(setImmediate);
+const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 async function serve(handlers: FixtureOptions['handlers'] = {}) {
   const clock = new ManualClock();
@@ -30,7 +30,7 @@ function cutAt(bytes: Buffer, cuts: readonly number[]): Buffer[] {
   return places.map((from, i) => bytes.subarray(from, places[i + 1]));
 }
 
-test('admitted records arrive as they were sent, wherever their bytes are cut', () => {
+test('admitted records arrive as they were sent, wherever their bytes are cut', async () => {
   const sent = fc.array(fc.tuple(fc.nat(255), fc.uint8Array({ maxLength: 40 })));
   const property = fc.property(sent, fc.array(fc.nat(), { size: 'medium' }), (records, cuts) => {
     const taken: [number, Uint8Array][] = [];
@@ -44,7 +44,7 @@ test('admitted records arrive as they were sent, wherever their bytes are cut', 
     const expected = records.filter(([kind]) => isAdmitted(kind));
     assert.equal(taken, expected);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 const inputs: readonly (readonly [string, readonly Buffer[], readonly string[]])[] = [
@@ -83,7 +83,7 @@ test('mutated traffic throws nothing, and leaves the server whole', async () => 
   const session = [opening('Session'), record(message, Buffer.of(10, 2, 1, 2)), record(cancel)];
   const good = Buffer.concat([greeting, ...session, record(beat), opening('Scan'), request, get]);
   const changes = fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { maxLength: 4 });
-  const property = fc.asyncProperty(changes, fc.array(fc.nat()), async (changed, cuts) => {
+  const property = fc.property(changes, fc.array(fc.nat()), async (changed, cuts) => {
     const bytes = Buffer.from(good);
     for (const [at, byte] of changed) bytes[at] = byte;
     const socket = connect().feed(...cutAt(bytes, cuts));

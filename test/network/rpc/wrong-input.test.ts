@@ -115,7 +115,7 @@ test('a session waits for a client that does not read, on either carrier', async
     sent = 0;
     await begin();
     // The buffers are full when nothing has moved between two answers of the server.
-    for (let before = -1; before !== sent || sent === 0; ) {
+    for (let before = -1; before !== sent || sent === 0;) {
       before = sent;
       for (let i = 0; i < 5; i++) await outcome(fixture, { body: request });
     }

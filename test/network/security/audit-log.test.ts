@@ -1,5 +1,5 @@
 /** The audit log: one line an entry whatever the text, files of bounded size, no silent loss. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { auditing } from '../../../src/network/rpc/index.js';
@@ -61,7 +61,7 @@ test('text of peers stays text', async () => {
     assert.match(written, /^[^\p{Cc}\p{Zl}\p{Zp}\u202a-\u202e]*\n$/u);
     assert.is(JSON.parse(written).what, what.slice(0, limits.auditTextMax));
   };
-  await fc.assert(fc.asyncProperty(text, check), { numRuns: 200 });
+  await fc.assert(fc.property(text, check), { numRuns: 200 });
 });
 
 test('a full file is set aside, and the oldest makes room', async () => {

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { rightOf } from '../../../src/network/rpc/method-rights.js';
@@ -47,12 +47,12 @@ const identities: fc.Arbitrary<CertificateIdentity> = fc.oneof(
   ),
 );
 
-test('an identity comes back from its certificate', () => {
+test('an identity comes back from its certificate', async () => {
   const check = (identity: CertificateIdentity): void => {
     const { certificate } = issueFor(identity);
     assert.equal(identityOf(new X509Certificate(certificate)), identity);
   };
-  fc.assert(fc.property(identities, check), { numRuns: 50 });
+  await fc.assert(fc.property(identities, check), { numRuns: 50 });
 });
 
 const nobody: readonly [why: string, uris: string[], hosts?: string[]][] = [

@@ -1,5 +1,5 @@
 /** Ballots: ordered by epoch, then priority, then node; parts come back; bounds are kept. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -18,8 +18,8 @@ const parts = fc.tuple(
   fc.integer({ min: 1, max: nodeMax }),
 );
 
-test('a ballot has the parts that it was made of, and is a safe integer', () => {
-  fc.assert(
+test('a ballot has the parts that it was made of, and is a safe integer', async () => {
+  await fc.assert(
     fc.property(parts, ([epoch, priority, node]) => {
       const ballot = ballotOf(epoch, priority, node);
       assert.equal([epochOf(ballot), nodeOf(ballot)], [epoch, node]);
@@ -29,8 +29,8 @@ test('a ballot has the parts that it was made of, and is a safe integer', () => 
   assert.ok(Number.isSafeInteger(ballotOf(epochMax, priorityMax, nodeMax)));
 });
 
-test('the epoch decides, then the priority, then the node', () => {
-  fc.assert(
+test('the epoch decides, then the priority, then the node', async () => {
+  await fc.assert(
     fc.property(parts, parts, (a, b) => {
       const at = a.findIndex((part, i) => part !== b[i]);
       const expected = at < 0 ? 0 : Math.sign((a[at] as number) - (b[at] as number));
@@ -39,8 +39,8 @@ test('the epoch decides, then the priority, then the node', () => {
   );
 });
 
-test('the ballot above another is higher than it, whoever asks', () => {
-  fc.assert(
+test('the ballot above another is higher than it, whoever asks', async () => {
+  await fc.assert(
     fc.property(parts, parts, (a, [, priority, node]) => {
       const below = ballotOf(...a);
       assert.ok(ballotAbove(below, priority, node) > below);

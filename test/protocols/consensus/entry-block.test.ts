@@ -2,7 +2,7 @@
  * Blocks of entries: what is framed comes back, parts and joins are of one chain, and no changed
  * bit passes.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -37,8 +37,8 @@ function bytesOf(block: EntryBlock, offset = 0): Uint8Array {
   return bytes;
 }
 
-test('entries come back with their index, ballot and payload', () => {
-  fc.assert(
+test('entries come back with their index, ballot and payload', async () => {
+  await fc.assert(
     fc.property(name, fc.maxSafeNat(), drafts, (previous, ballot, list) => {
       const block = blockOf(previous, ballot, list, kernel);
       const entries = [...block.entries()];
@@ -61,8 +61,8 @@ test('entries come back with their index, ballot and payload', () => {
   );
 });
 
-test('what is written is read, at any offset', () => {
-  fc.assert(
+test('what is written is read, at any offset', async () => {
+  await fc.assert(
     fc.property(name, drafts, fc.integer({ min: 0, max: 20 }), (previous, list, offset) => {
       const block = blockOf(previous, 7, list, kernel);
       const read = readBlock(bytesOf(block, offset), offset, kernel);
@@ -75,8 +75,8 @@ test('what is written is read, at any offset', () => {
   );
 });
 
-test('parts follow one another and join to the same bytes', () => {
-  fc.assert(
+test('parts follow one another and join to the same bytes', async () => {
+  await fc.assert(
     fc.property(drafts, fc.nat(), (list, seed) => {
       const block = blockOf(logStart, 3, list, kernel);
       const cut = 1 + (seed % list.length);
@@ -112,8 +112,8 @@ test('the chain value depends on everything before an entry', () => {
   assert.is(chains.size, 5);
 });
 
-test('a block with any changed bit, or cut off anywhere, is refused', () => {
-  fc.assert(
+test('a block with any changed bit, or cut off anywhere, is refused', async () => {
+  await fc.assert(
     fc.property(name, drafts, (from, list) => {
       const bytes = bytesOf(blockOf(from, 7, list, kernel));
       for (let place = 0; place < bytes.length; place++) {
@@ -129,8 +129,8 @@ test('a block with any changed bit, or cut off anywhere, is refused', () => {
   );
 });
 
-test('random bytes are no block', () => {
-  fc.assert(
+test('random bytes are no block', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       assert.throws(() => readBlock(bytes, 0, kernel), isInvalid);
     }),

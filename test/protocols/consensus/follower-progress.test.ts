@@ -1,5 +1,5 @@
 /** What a leader knows of a member: its window, what it has for sure, and when it fell silent. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FollowerProgress } from '../../../src/protocols/consensus/follower-progress.js';
@@ -99,13 +99,13 @@ test('a member that started again may have forgotten what was committed', () => 
   assert.equal([progress.knownCommit, progress.sentCommit, progress.matchIndex], [0, 0, 4]);
 });
 
-test('rounds and matches never fall, and the window is never overrun', () => {
+test('rounds and matches never fall, and the window is never overrun', async () => {
   const event = fc.oneof(
     fc.record({ type: fc.constant('sent'), value: fc.integer({ min: 1, max: 3 }) }),
     fc.record({ type: fc.constant('accepted'), value: fc.integer({ min: 0, max: 40 }) }),
     fc.record({ type: fc.constant('refused'), value: fc.integer({ min: 1, max: 40 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 60 }), (events) => {
       const progress = progressAt(1);
       let [match, round, sentTo] = [0, 0, 0];

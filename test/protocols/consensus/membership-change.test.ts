@@ -1,5 +1,5 @@
 /** Which changes of a membership are allowed: one member at a time, and never without a quorum. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type {
@@ -72,7 +72,7 @@ test('what is not there, or there already, is refused', () => {
   }
 });
 
-test('changes move at most one voter at a time and never forget an incarnation', () => {
+test('changes move at most one voter at a time and never forget an incarnation', async () => {
   const node = fc.integer({ min: 1, max: 6 });
   const change: fc.Arbitrary<MembershipChange> = fc.oneof(
     fc.record({ type: fc.constant('remove' as const), node }),
@@ -82,7 +82,7 @@ test('changes move at most one voter at a time and never forget an incarnation',
       member: fc.record({ node, incarnation: fc.integer({ min: 1, max: 4 }) }),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
       let now = three;
       for (const next of changes) {

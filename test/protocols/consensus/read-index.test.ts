@@ -1,5 +1,5 @@
 /** Reads: each waits for a round that began behind it; a round is never used again. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ReadIndex } from '../../../src/protocols/consensus/leadership.js';
@@ -34,9 +34,9 @@ test('an answer to an earlier round confirms no later read (etcd #20418)', () =>
   assert.is(reads.size, 1);
 });
 
-test('whatever the order, a read is confirmed once, by a round that began behind it', () => {
+test('whatever the order, a read is confirmed once, by a round that began behind it', async () => {
   const steps = fc.array(fc.constantFrom('add', 'begin', 'confirm'), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const reads = new ReadIndex();
       const addedIn = new Map<number, number>();

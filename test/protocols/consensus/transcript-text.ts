@@ -160,7 +160,7 @@ export function nodeText(node: ScriptedNode): string {
   if (replica === null) return `${node.node}: down`;
   const last = replica.nextIndex - 1;
   const parts: string[] = [];
-  for (let first = replica.firstIndex; first <= last; ) {
+  for (let first = replica.firstIndex; first <= last;) {
     const blocks = replica.blocksBetween(first, last);
     parts.push(...blocks.map(blockText));
     const end = blocks.at(-1)?.lastIndex ?? first;

@@ -1,5 +1,5 @@
 /** Placement of shards: from any cluster it comes to rest, whole, and spread over zones and nodes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -85,14 +85,14 @@ test('replicas of a shard go to different zones', () => {
   }
 });
 
-test('whatever becomes of nodes, placement comes to rest with whole shards', () => {
+test('whatever becomes of nodes, placement comes to rest with whole shards', async () => {
   const states = fc.constantFrom('ACTIVE', 'ACTIVE', 'DRAINING', 'LOST', 'JOINING');
   const zones = fc.constantFrom('x', 'y', 'z');
   const changes = fc.array(fc.record({ state: states, zone: zones }), {
     minLength: 7,
     maxLength: 7,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 5 }), changes, (founders, change) => {
       const addresses = Array.from({ length: founders }, (_, at) => `n${at}`);
       const first = withNodes(foundingTopology(addresses, 5), [{}, {}]);
@@ -118,7 +118,7 @@ test('the metadata shard of five gives up lost nodes, down to three', () => {
   assert.equal([4, 3, 2].map(membersWith), [4, 3, 3]);
 });
 
-test('replicas go to five and back, on nodes that answer, and come to rest', () => {
+test('replicas go to five and back, on nodes that answer, and come to rest', async () => {
   const aways = fc.uniqueArray(fc.integer({ min: 1, max: 5 }), { maxLength: 2 });
   const property = fc.property(fc.integer({ min: 5, max: 9 }), aways, (count, absent) => {
     const first = foundingTopology([...'abcdefghi'.slice(0, count)], 6);
@@ -134,7 +134,7 @@ test('replicas go to five and back, on nodes that answer, and come to rest', () 
     assert.equal([present(three), present(again)], [[3], [Math.min(5, count - away.size)]]);
     assert.is(three.shards[0]?.members.length, 5, 'the metadata shard keeps five');
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a node with one of five replicas leaves only for a successor, or for three replicas', () => {

@@ -1,6 +1,6 @@
 /** Replicas against the best spread over zones. A failure prints its seed and its layout. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { upkeepOf } from '../../../src/cluster/member/directory/directory-upkeep.js';
@@ -49,7 +49,7 @@ function assertBest(topology: Topology): void {
   assert.is(topology.shards[0]?.members.length === 5, hasFive, 'replicas of the metadata shard');
 }
 
-test('after the founding, changes of nodes and splits, no zone has more than it must', () => {
+test('after the founding, changes of nodes and splits, no zone has more than it must', async () => {
   const states = fc.constantFrom<NodeRecord['state']>('ACTIVE', 'ACTIVE', 'DRAINING', 'LOST');
   const changes = fc.array(fc.array(states, { minLength: 9, maxLength: 9 }), { maxLength: 3 });
   const property = fc.property(layouts(3, 9), changes, (layout, steps) => {
@@ -63,7 +63,7 @@ test('after the founding, changes of nodes and splits, no zone has more than it 
       assertBest(topology);
     }
   });
-  fc.assert(property, {
+  await fc.assert(property, {
     numRuns: 300,
     examples: [
       ['aaabbcc', []],
@@ -85,7 +85,7 @@ function founded(layout: string, replicas?: number): Topology {
   return foundedTopology(plan, layout.charAt(0), new Map(answers));
 }
 
-test('a new cluster has the best spread before any replica has moved', () => {
+test('a new cluster has the best spread before any replica has moved', async () => {
   const property = fc.property(layouts(5, 9), (layout) => {
     fc.pre(new Set(layout).size > 1);
     assertBest(inZones(founded(layout), layout));
@@ -97,7 +97,7 @@ test('a new cluster has the best spread before any replica has moved', () => {
       );
     }
   });
-  fc.assert(property, { examples: [['aaabbbccc']] });
+  await fc.assert(property, { examples: [['aaabbbccc']] });
 });
 
 test('in one zone, the founding ignores zones', () => {
@@ -105,7 +105,7 @@ test('in one zone, the founding ignores zones', () => {
   assert.equal(founded('aaaa'), plain);
 });
 
-test('the nodes of a zone share its replicas evenly', () => {
+test('the nodes of a zone share its replicas evenly', async () => {
   const property = fc.property(layouts(3, 9), (layout) => {
     const { nodes, shards } = atRest(inZones(foundingTopology([...layout], 12), layout));
     const loads = nodes.map(({ node }) => shards.filter(({ members }) => members.includes(node)));
@@ -114,7 +114,7 @@ test('the nodes of a zone share its replicas evenly', () => {
       assert.ok(Math.max(...own) - Math.min(...own) <= 1, `zone ${zone} has ${own}`);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 /** The cluster after node 1 was lost, or asked to leave. */
@@ -127,7 +127,7 @@ function withoutFirst(layout: string, spares: string, state: 'LOST' | 'DRAINING'
   return atRest(withNodes(topology, upkeepOf(topology, seen).nodes));
 }
 
-test('no other spare would allow a better spread, of any number of copies', () => {
+test('no other spare would allow a better spread, of any number of copies', async () => {
   const property = fc.property(layouts(3, 6), layouts(1, 3), (layout, spares) => {
     const zones = activeZones(withoutFirst(layout, spares, 'LOST'));
     // A node without replicas is not replaced.
@@ -137,7 +137,7 @@ test('no other spare would allow a better spread, of any number of copies', () =
       assert.is(leastLosses(zones, copies), each.sort()[0]);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a spare replaces a leaving node if the others would crowd a zone', () => {

@@ -2,7 +2,7 @@
  * Coordinators and peers are other processes, so a participant must take any sequence of calls:
  * repeated, late, out of order, with reused names and duplicate keys.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { VotingMessage } from '../../../src/protocols/transaction/common/voting-messages.js';
@@ -225,7 +225,7 @@ test('no sequence of calls trips an assertion or breaks an invariant', async () 
   failedAssertions.subscribe(noteDefect);
   try {
     const rounds = fc.array(round, { maxLength: 30, size: 'max' });
-    await fc.assert(fc.asyncProperty(rounds, run), { numRuns: 500 });
+    await fc.assert(fc.property(rounds, run), { numRuns: 500 });
   } finally {
     failedAssertions.unsubscribe(noteDefect);
   }

@@ -1,5 +1,5 @@
 /** Which keys and ranges belong to a sublevel whose name is in braces. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { slotOf } from '../../../src/protocols/metadata/index.js';
@@ -28,7 +28,7 @@ test('only the first braces of a key count, and only as the whole name of a subl
   }
 });
 
-test('an ordered range has one slot, and its keys have one order key', () => {
+test('an ordered range has one slot, and its keys have one order key', async () => {
   const tail = fc.string({ unit: fc.constantFrom('!', '"', '{', '}', 'a'), maxLength: 3 });
   const head = fc.constantFrom('', '!{a}!', '!{a}!', '!{a}"', '!{a', '!{}!');
   const name = fc.tuple(head, tail).map((parts) => parts.join(''));
@@ -39,7 +39,7 @@ test('an ordered range has one slot, and its keys have one order key', () => {
     assert.is(orderKeyOf(key), orderKeyOf(low));
     assert.is(slotOf(keyOf(key), kernel), slotOfRange(range, kernel));
   });
-  fc.assert(holds, { numRuns: 5_000 });
+  await fc.assert(holds, { numRuns: 5_000 });
   assert.ok(isInOrderedSublevel({ gte: keyOf('!{a}!'), lt: keyOf('!{a}"') }));
   assert.not(isInOrderedSublevel({ gte: keyOf('!{a}!') }));
 });

@@ -1,5 +1,5 @@
 /** Invariants of scans that are too costly to assert for each entry, checked against a model. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -53,24 +53,18 @@ async function nextNames(cursor: StoreCursor, count: number): Promise<string[]> 
 test('a merge keeps the order, however unevenly the shards fill their pages', async () => {
   const shards = fc.array(fc.nat(2), { minLength: allNames.length, maxLength: allNames.length });
   const pages = fc.tuple(counts, counts, counts);
-  const property = fc.asyncProperty(
-    shards,
-    pages,
-    ranges,
-    counts,
-    async (of, max, range, count) => {
-      const cursors = max.map((pageMax, shard) => {
-        const own = allNames.filter((_, at) => of[at] === shard);
-        return cursorOver(own, range, pageMax);
-      });
-      const merged = new MergedCursor(cursors, range.reverse === true);
-      const expected = namesIn(allNames, range);
-      while (expected.length > 0) {
-        assert.equal(await nextNames(merged, count), expected.splice(0, count));
-      }
-      assert.equal(await nextNames(merged, count), []);
-    },
-  );
+  const property = fc.property(shards, pages, ranges, counts, async (of, max, range, count) => {
+    const cursors = max.map((pageMax, shard) => {
+      const own = allNames.filter((_, at) => of[at] === shard);
+      return cursorOver(own, range, pageMax);
+    });
+    const merged = new MergedCursor(cursors, range.reverse === true);
+    const expected = namesIn(allNames, range);
+    while (expected.length > 0) {
+      assert.equal(await nextNames(merged, count), expected.splice(0, count));
+    }
+    assert.equal(await nextNames(merged, count), []);
+  });
   await fc.assert(property, { numRuns: 200 });
 });
 
@@ -78,7 +72,7 @@ test('a scan that skips deleted keys misses no entry, and tracks each key', asyn
   const writes = fc.array(fc.tuple(fc.constantFrom(...allNames), fc.boolean()), { maxLength: 3 });
   const steps = fc.array(fc.tuple(writes, fc.nat(1), counts), { maxLength: 12, size: 'max' });
   const given = fc.tuple(fc.subarray(allNames), ranges, ranges, steps);
-  const property = fc.asyncProperty(given, async ([stored, first, second, all]) => {
+  const property = fc.property(given, async ([stored, first, second, all]) => {
     const [set, starts, model] = [new WriteSet(), new ScanStarts(), new Set(stored)];
     const spans: KeySpan[] = [];
     const write = ([name, isPut]: [string, boolean]): void => {

@@ -40,9 +40,7 @@ interface Scan {
 }
 
 type Step =
-  | Write
-  | Scan
-  | { readonly kind: 'get'; readonly key: string; readonly found: string | undefined };
+  Write | Scan | { readonly kind: 'get'; readonly key: string; readonly found: string | undefined };
 
 interface Command {
   readonly id: number;

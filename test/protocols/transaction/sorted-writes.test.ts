@@ -1,5 +1,5 @@
 /** Cursors over the writes of a transaction, against a sorted copy made at their creation. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInRange, keyOf } from '../../../src/protocols/transaction/common/key-span.js';
@@ -19,7 +19,7 @@ const steps = fc.record({
   target: names,
 });
 
-test('a cursor has the last write of each key as of its creation, also after a seek', () => {
+test('a cursor has the last write of each key as of its creation, also after a seek', async () => {
   const property = fc.property(fc.array(steps, { maxLength: 40, size: 'max' }), (all) => {
     const [set, model] = [new WriteSet(), new Map<string, string | null>()];
     const opened = all.map(({ writes, range, target }) => {
@@ -47,7 +47,7 @@ test('a cursor has the last write of each key as of its creation, also after a s
       assert.equal(rest(), isInRange(target, range) ? sought : []);
     }
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test('a write and a short scan look at few of the earlier writes', () => {

@@ -185,7 +185,7 @@ test('a task in a thread rests under load, and its work is counted', async () =>
   await rig.run('busy', 1);
   const restedMs = await rig.scheduler.begin('history').inThread(async (throttle) => {
     const rest = restsOf(throttle);
-    for (const endMs = performance.now() + stepMs; performance.now() < endMs; );
+    for (const endMs = performance.now() + stepMs; performance.now() < endMs;);
     const fromMs = performance.now();
     rest();
     return performance.now() - fromMs;

@@ -14,8 +14,8 @@ function encode(value: number): number[] {
   return [...bytes, rest];
 }
 
-test('numbers and bytes come back in order', () => {
-  fc.assert(
+test('numbers and bytes come back in order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.maxSafeNat()), fc.uint8Array(), (numbers, tail) => {
       const reader = new ByteReader('It', Uint8Array.from([...numbers.flatMap(encode), ...tail]));
       assert.equal(

@@ -14,9 +14,9 @@ import {
   writeU64,
 } from '../../../src/runtime/base/index.js';
 
-test('every counter below 2^53 is read as it was written, and as BigInt has it', () => {
+test('every counter below 2^53 is read as it was written, and as BigInt has it', async () => {
   const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
-  fc.assert(
+  await fc.assert(
     fc.property(counter, fc.nat(8), (value, offset) => {
       const view = new DataView(new ArrayBuffer(16));
       writeU64(view, offset, value);
@@ -35,10 +35,10 @@ test('views and buffers are over the same bytes, also in the middle of a memory'
   assert.equal([...memory], [9, 1, 7, 3, 9]);
 });
 
-test('order is that of the texts in which each byte is a letter', () => {
+test('order is that of the texts in which each byte is a letter', async () => {
   const bytes = fc.uint8Array({ maxLength: 4, max: 3 });
   const letters = (value: Uint8Array): string => bufferOf(value).toString('latin1');
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       const expected = letters(a) < letters(b) ? -1 : letters(a) > letters(b) ? 1 : 0;
       assert.is(Math.sign(compareBytes(a, b)), expected);
@@ -80,7 +80,7 @@ test('scratch bytes of ordinary lengths allocate nothing', () => {
   assert.is(scratch.take(262_145).length, 262_145);
 });
 
-test('a copy into shared memory equals that of `set`, at any length and alignment', () => {
+test('a copy into shared memory equals that of `set`, at any length and alignment', async () => {
   const bytes = fc.uint8Array({ maxLength: 1_000, size: 'max' });
   const property = fc.property(bytes, fc.nat(9), fc.nat(9), (all, from, at) => {
     const source = all.subarray(from);
@@ -90,7 +90,7 @@ test('a copy into shared memory equals that of `set`, at any length and alignmen
     expected.set(source, at);
     assert.equal([...target], [...expected]);
   });
-  fc.assert(property);
+  await fc.assert(property);
   assert.throws(() => copyShared(new Uint8Array(1_000), 1, new Uint8Array(1_000)));
 });
 

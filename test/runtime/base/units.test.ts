@@ -4,9 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { alignUp } from '../../../src/runtime/base/index.js';
 
-test('rounding up gives the least multiple that is not below, also above 2^32', () => {
+test('rounding up gives the least multiple that is not below, also above 2^32', async () => {
   const step = fc.nat(20).map((power) => 2 ** power);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat({ max: 2 ** 31 - 1 }), fc.nat(1000), step, (low, high, by) => {
       const value = high * 2 ** 32 + low;
       const rounded = alignUp(value, by);

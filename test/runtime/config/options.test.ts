@@ -180,8 +180,8 @@ test('encodings go through as they are', () => {
   assert.is(attempt('valueEncoding', 'json').value, 'json');
 });
 
-test('any text given for any option is taken or refused, never a crash', () => {
-  fc.assert(
+test('any text given for any option is taken or refused, never a crash', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...optionTable), fc.string(), ({ name }, text) => {
       const { refused, value } = attempt(name, text);
       assert.ok(refused !== undefined || value !== undefined);

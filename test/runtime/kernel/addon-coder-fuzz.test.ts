@@ -221,12 +221,12 @@ testAddon('the coders of the addon get any arguments', () => assert.ok(nativeAdd
 
 for (const coder of nativeAddon?.coders ?? []) {
   for (const shared of [true, false]) {
-    test(`${coder.name}: any arguments, ${shared ? 'shared memory' : 'an ArrayBuffer'}`, () => {
+    test(`${coder.name}: any arguments, ${shared ? 'shared memory' : 'an ArrayBuffer'}`, async () => {
       const size = 2 * margin + slabBytes;
       const memory = new Uint8Array(shared ? new SharedArrayBuffer(size) : new ArrayBuffer(size));
       const slab = nativeAddon?.slabOpen(memory.subarray(margin, margin + slabBytes)) ?? -1;
       try {
-        fc.assert(
+        await fc.assert(
           fc.property(callOf, (call) => checkCall(coder, call, memory, slab)),
           { numRuns },
         );
@@ -237,7 +237,7 @@ for (const coder of nativeAddon?.coders ?? []) {
   }
 }
 
-testAddon('a matrix of any kind is refused or opened', () => {
+testAddon('a matrix of any kind is refused or opened', async () => {
   const coder = must(nativeAddon?.coders[0], 'the scalar coder at least');
   const list = (max: number): fc.Arbitrary<unknown> =>
     mostly(
@@ -245,7 +245,7 @@ testAddon('a matrix of any kind is refused or opened', () => {
         .array(fc.integer({ min: 0, max }), { minLength: 0, maxLength: 8 })
         .map((numbers) => Uint16Array.from(numbers)),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(
       mostly(fc.uint8Array({ minLength: 0, maxLength: 16 })),
       list(260),

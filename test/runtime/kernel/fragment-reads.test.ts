@@ -181,7 +181,7 @@ testReads('a flipped bit anywhere is judged as src/storage/device judges it', as
     const ends = fragmentHeaderBytes + fields.bytes;
     const places = fc.oneof(fc.nat(103), fc.nat(4_095), fc.nat(ends - 1));
     await fc.assert(
-      fc.asyncProperty(places, fc.nat(7), async (at, bit) => {
+      fc.property(places, fc.nat(7), async (at, bit) => {
         const flipped = Uint8Array.from(bytes);
         flipped[at] = (flipped[at] as number) ^ (1 << bit);
         fs.writeFileSync(file, flipped);

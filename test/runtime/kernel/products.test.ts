@@ -9,8 +9,8 @@ import { assertProducts } from '../../contract/shard-products.js';
 const kernel = wasmCoding();
 
 for (const coding of [portableCoding, kernel]) {
-  test(`${coding.name}: equals the oracle for any matrix and any choice of shards`, () => {
-    assertProducts(coding);
+  test(`${coding.name}: equals the oracle for any matrix and any choice of shards`, async () => {
+    await assertProducts(coding);
   });
 }
 

@@ -60,8 +60,8 @@ test('malformed input gives null', () => {
   assert.is(text([4, 3 << 2, ...abcd], 3), null, 'more than the caller takes');
 });
 
-test('no input makes it throw or return more than it says', () => {
-  fc.assert(
+test('no input makes it throw or return more than it says', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
       const output = snappyDecompress(portableKernel, input, 10_000);
       assert.ok(output === null || output.length <= 10_000);

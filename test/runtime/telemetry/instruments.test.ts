@@ -1,5 +1,5 @@
 /** Instruments count exactly what they are told, into their own slots only. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Counter, Gauge, Histogram } from '../../../src/runtime/telemetry/instruments.js';
@@ -49,11 +49,11 @@ test('a histogram puts an observation under the first bound that is not below it
   for (const [value, bucket] of cases) assert.is(at(value), bucket, String(value));
 });
 
-test('a histogram agrees with a count by hand, for any bounds and values', () => {
+test('a histogram agrees with a count by hand, for any bounds and values', async () => {
   const bounds = fc
     .uniqueArray(fc.integer({ min: 0, max: 60 }), { minLength: 1, maxLength: 20 })
     .map((values) => values.sort((a, b) => a - b));
-  fc.assert(
+  await fc.assert(
     fc.property(bounds, fc.array(fc.integer({ min: 0, max: 70 })), (limits, values) => {
       const slots = new Float64Array(limits.length + 2);
       const histogram = new Histogram(slots, 0, limits);

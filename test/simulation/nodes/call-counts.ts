@@ -20,13 +20,7 @@ export interface Counts {
 }
 
 export type CountedCall =
-  | 'put'
-  | 'conditional'
-  | 'increment'
-  | 'get'
-  | 'transfer'
-  | 'scan'
-  | 'connect';
+  'put' | 'conditional' | 'increment' | 'get' | 'transfer' | 'scan' | 'connect';
 
 /** Calls of a kind that are made one after the other. */
 const repeats = 100;

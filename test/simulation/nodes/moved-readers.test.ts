@@ -71,7 +71,7 @@ function stop(cluster: DirectedCluster, { node }: SimMachine, readersMs = drainM
 
 /** Begins with the leader, so that the readers move several times. */
 function restartAll(cluster: DirectedCluster, between = (): void => undefined): void {
-  for (const left = new Set(cluster.machines); left.size > 0; ) {
+  for (const left = new Set(cluster.machines); left.size > 0;) {
     const leader = cluster.leaderOf(1);
     const machine = left.has(leader) ? leader : must([...left][0], 'one is left');
     left.delete(machine);

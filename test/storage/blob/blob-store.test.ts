@@ -2,7 +2,7 @@
  * Large values as a whole: what is written is read, whatever is lost up to the parity, and never
  * anything else; what is not named is collected, what is needed is kept.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
@@ -171,7 +171,7 @@ test('ranges read what a slice of the value has, healthy and degraded', async ()
   const manifest = await put(store, value);
   const { blob } = manifestOf(manifest);
   const limit = value.length + 1_000;
-  const inRange = fc.asyncProperty(fc.nat(limit), fc.nat(limit), async (a, b) => {
+  const inRange = fc.property(fc.nat(limit), fc.nat(limit), async (a, b) => {
     const [start, end] = [Math.min(a, b), Math.max(a, b)];
     const slice = value.subarray(start, end);
     assert.ok((await store.read(manifest, { start, end })).equals(slice), `${start} ${end}`);

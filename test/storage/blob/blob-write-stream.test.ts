@@ -1,5 +1,5 @@
 /** Streams in: any chunks make the same value, memory stays constant, ends are clean. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
@@ -15,7 +15,7 @@ test('however a value is cut into chunks, it is the value', async () => {
   const value = randomValue(9 * MiB + 7);
   const cuts = fc.array(fc.nat(value.length), { maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(cuts, async (list) => {
+    fc.property(cuts, async (list) => {
       const stream = await store.openWriteStream(key);
       let at = 0;
       for (const cut of [...list.sort((a, b) => a - b), value.length]) {

@@ -1,14 +1,14 @@
 /** Placement: distinct usable devices, parity left out first, and loads that are even. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nowhere, placeFragments } from '../../../src/storage/blob/fragment-placement.js';
 import { durableCode } from '../../../src/storage/blob/redundancy.js';
 
-test('fragments lie on distinct usable devices, or there is no placement at all', () => {
+test('fragments lie on distinct usable devices, or there is no placement at all', async () => {
   const numbers = fc.uniqueArray(fc.nat(300), { maxLength: 20 });
   const shapes = fc.record({ data: fc.integer({ min: 1, max: 12 }), parity: fc.nat(5) });
-  fc.assert(
+  await fc.assert(
     fc.property(shapes, numbers, fc.maxSafeNat(), fc.nat(9), (code, usable, blob, stripe) => {
       const durable = durableCode(code);
       const width = code.data + code.parity;

@@ -1,5 +1,5 @@
 /** Fragments against the best spread over zones. A failure prints its seed and its layout. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOfCluster } from '../../../src/cluster/replica/values/cluster-code.js';
@@ -34,26 +34,26 @@ function put(layout: string, blob: number, refusing: number | null = null): numb
   return stored;
 }
 
-test('a put has the best spread, also when a node refuses its fragment', () => {
+test('a put has the best spread, also when a node refuses its fragment', async () => {
   const property = fc.property(layouts(3, 9), fc.nat(), fc.nat(12), (layout, blob, refusing) => {
     const { data, parity } = codeOf(layout);
     const willing = [...layout].filter((_, node) => node !== refusing);
     const stored = put(layout, blob, refusing).map((node) => layout[node]);
     assert.is(lossesOf(stored), leastLosses(willing, Math.min(data + parity, willing.length)));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-test('with five replicas a value that is written with two nodes away can lose two more', () => {
+test('with five replicas a value that is written with two nodes away can lose two more', async () => {
   const property = fc.property(layouts(5, 9), (layout) => {
     const sizes = [...groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
     const { data, parity, spare } = codeOfCluster(layout.length, sizes, undefined, 5);
     assert.ok(spare === 2 && parity >= 2 && data + spare <= layout.length - 2);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test('with three zones the code is the widest that survives the loss of any', () => {
+test('with three zones the code is the widest that survives the loss of any', async () => {
   const property = fc.property(layouts(3, 9), (layout) => {
     const { data, parity } = codeOf(layout);
     const usual = codeOf('a'.repeat(layout.length));
@@ -62,7 +62,7 @@ test('with three zones the code is the widest that survives the loss of any', ()
     if (new Set(layout).size < 3) assert.is(data, usual.data);
     else assert.ok(survives(data) && (data === usual.data || !survives(data + 1)));
   });
-  fc.assert(property, { numRuns: 300, examples: [['aaaabc']] });
+  await fc.assert(property, { numRuns: 300, examples: [['aaaabc']] });
 });
 
 test('the nodes of a zone take its fragments equally often', () => {
@@ -113,7 +113,7 @@ function repair({ layout, copies, leaving, refusing = -1, blob = 7 }: Stripe): n
   return chosen.size;
 }
 
-test('from any placement, repair and handover come to rest at the best spread', () => {
+test('from any placement, repair and handover come to rest at the best spread', async () => {
   const placements = fc.array(fc.array(fc.nat(8), { maxLength: 2 }), {
     minLength: 2,
     maxLength: 8,
@@ -132,7 +132,7 @@ test('from any placement, repair and handover come to rest at the best spread', 
     const losses = lossesOf(copies.flat().map((node) => layout[node]));
     assert.is(losses, leastLosses(staying, copies.length));
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('a rebuilt fragment goes to the emptiest zone, unless the node there refuses', () => {

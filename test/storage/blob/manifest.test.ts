@@ -1,5 +1,5 @@
 /** Manifests: what goes in comes back, every flipped bit and every cut is noticed, sizes are bounded. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GiB, KiB, MiB } from '../../../src/runtime/base/index.js';
@@ -33,8 +33,8 @@ function sealed(bytes: Uint8Array, offset: number, replacement: readonly number[
   return copy;
 }
 
-test('a manifest comes back as it went in', () => {
-  fc.assert(
+test('a manifest comes back as it went in', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 20 }),
       fc.nat(6),

@@ -1,5 +1,5 @@
 /** The order of repairs: least redundancy first, then age; what fails waits and blocks nobody. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';
@@ -25,10 +25,10 @@ function drain(queue: RepairQueue, nowMs: number, together = 3): number[] {
   }
 }
 
-test('what can lose the least is first, then what waits longest; what is lost is last', () => {
+test('what can lose the least is first, then what waits longest; what is lost is last', async () => {
   const rank = (spare: number): number => (spare < 0 ? 99 : spare);
   const entry = fc.record({ spare: fc.integer({ min: -1, max: 3 }), at: fc.nat(20) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 40 }), (entries) => {
       const queue = new RepairQueue();
       for (const [i, { spare, at }] of entries.entries()) queue.add(i, spare, at);
@@ -69,13 +69,13 @@ test('what fails is parked, ever longer, and never stops the others', () => {
   assert.equal(waits, [1, 2, 4, 8, 16, 32, 64, 64, 64]);
 });
 
-test('the order holds whatever was added, taken, given back, parked or done', () => {
+test('the order holds whatever was added, taken, given back, parked or done', async () => {
   const step = fc.record({
     kind: fc.constantFrom('add', 'add', 'take', 'give back', 'park', 'done', 'wait'),
     blob: fc.nat(9),
     spare: fc.integer({ min: -1, max: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const queue = new RepairQueue();
       const model = new Map<number, Expected>();

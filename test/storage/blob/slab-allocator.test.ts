@@ -1,5 +1,5 @@
 /** Room in the slab: disjoint, joined again when freed, first come first served. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
@@ -28,9 +28,9 @@ test('first fit: the lowest room that is large enough', () => {
   assert.is(take(slab, 1), 0);
 });
 
-test('any order of taking and freeing: nothing overlaps, and all comes back as one piece', () => {
+test('any order of taking and freeing: nothing overlaps, and all comes back as one piece', async () => {
   const steps = fc.array(fc.record({ pages: fc.integer({ min: 1, max: 9 }), pick: fc.nat(99) }));
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const slab = new SlabAllocator(64 * page);
       const live = new Map<number, number>();

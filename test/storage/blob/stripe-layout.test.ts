@@ -1,5 +1,5 @@
 /** The layout of stripes: every byte of a value has one place, and ranges find all of theirs. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, KiB, MiB } from '../../../src/runtime/base/index.js';
@@ -44,8 +44,8 @@ test('worked examples', () => {
   assert.is(stripeCount(layoutOf(code, 0)), 0);
 });
 
-test('a full stripe of any code is whole pages a fragment and fits its slot', () => {
-  fc.assert(
+test('a full stripe of any code is whole pages a fragment and fits its slot', async () => {
+  await fc.assert(
     fc.property(codes, (code) => {
       const full = fullStripeBytes(code);
       assert.is(full % (code.data * page), 0);
@@ -56,8 +56,8 @@ test('a full stripe of any code is whole pages a fragment and fits its slot', ()
   );
 });
 
-test('stripes share out the value, and no fragment is longer than it must be', () => {
-  fc.assert(
+test('stripes share out the value, and no fragment is longer than it must be', async () => {
+  await fc.assert(
     fc.property(layouts, (layout) => {
       let sum = 0;
       for (let stripe = 0; stripe < stripeCount(layout); stripe++) {
@@ -90,8 +90,8 @@ test('a stripe beyond the value is a defect', () => {
   assert.not(refusesStripe(layout, 0));
 });
 
-test('ranges of stripes adjoin and are the range of the value', () => {
-  fc.assert(
+test('ranges of stripes adjoin and are the range of the value', async () => {
+  await fc.assert(
     fc.property(layouts, fc.nat(), fc.nat(), (layout, a, b) => {
       const [start, end] = [a % (layout.length + 1), b % (layout.length + 1)].sort((x, y) => x - y);
       let at = start as number;
@@ -105,9 +105,9 @@ test('ranges of stripes adjoin and are the range of the value', () => {
   );
 });
 
-test('ranges of fragments adjoin, are whole blocks, cover the range and little more', () => {
+test('ranges of fragments adjoin, are whole blocks, cover the range and little more', async () => {
   const block = 2 * page;
-  fc.assert(
+  await fc.assert(
     fc.property(layouts, fc.nat(), fc.nat(), (layout, a, b) => {
       const bytes = stripeLength(layout, 0);
       const [from, to] = [a % bytes, b % bytes].sort((x, y) => x - y) as [number, number];

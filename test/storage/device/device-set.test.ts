@@ -96,7 +96,7 @@ test('a blob is forgotten with all its fragments, and blobs are listed once', as
   set.forgetBlob(nameOf(generation, 1).blob, 2, 2);
   assert.equal(blobs(), [2]);
   const seen: string[] = [];
-  for (let cursor: number | null = 0; cursor !== null; ) {
+  for (let cursor: number | null = 0; cursor !== null;) {
     cursor = set.visit(cursor, 3, ({ stripe, number }, place) => {
       seen.push(`${stripe}/${number} on ${place.device}`);
     });

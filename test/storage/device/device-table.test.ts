@@ -39,8 +39,8 @@ const tables = fc
     };
   });
 
-test('any table is read as it was written', () => {
-  fc.assert(
+test('any table is read as it was written', async () => {
+  await fc.assert(
     fc.property(tables, (table) => {
       const fs = new MemoryFileSystem();
       writeTable(fs, '', kernel, table);

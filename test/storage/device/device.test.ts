@@ -147,7 +147,7 @@ test('a device gives back dead space when another filled their disk', async () =
   await set.probe();
   await set.idle();
   assert.ok((set.devices[1]?.deadBytes ?? 0) > volumeBytes, 'too little while there is room');
-  for (let i = others; (await append(set, 0, nameOf(i), bytes)) === null; ) i++;
+  for (let i = others; (await append(set, 0, nameOf(i), bytes)) === null;) i++;
   assert.equal(
     set.devices.map(({ state }) => state),
     ['degraded', 'healthy'],

@@ -43,8 +43,8 @@ class Model {
   }
 }
 
-test('every sequence of adds and removals leaves what a map would hold', () => {
-  fc.assert(
+test('every sequence of adds and removals leaves what a map would hold', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const index = new FragmentIndex(4);
       const model = new Model();
@@ -74,7 +74,7 @@ test('every sequence of adds and removals leaves what a map would hold', () => {
         assert.is(index.size, model.all().length);
       }
       const visited: string[] = [];
-      for (let cursor: number | null = 0; cursor !== null; ) {
+      for (let cursor: number | null = 0; cursor !== null;) {
         cursor = index.visit(cursor, 3, (key, found) =>
           visited.push(`${nameText(key)} ${spotText(found)}`),
         );

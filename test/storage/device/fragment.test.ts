@@ -123,10 +123,10 @@ test('fields out of range are not sealed', () => {
   }
 });
 
-test('the damaged block is named, whatever part is looked at', () => {
+test('the damaged block is named, whatever part is looked at', async () => {
   const { memory, bytes } = sealed(name, 200_000);
   const block = (at: number): number => Math.floor(at / 65_536);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(199_999), fc.nat(7), fc.nat(3), (at, bit, first) => {
       const source = memory.bytes.slice(0, bytes);
       const damaged = fragmentHeaderBytes + at;

@@ -1,13 +1,13 @@
 /** A multiset of hashes against a Map, colliding slots, removals and new layouts included. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeyHashes } from '../../../src/storage/state/apply/blob-registry.js';
 
-test('what was added and not removed is there, as often as it was added', () => {
+test('what was added and not removed is there, as often as it was added', async () => {
   // Few distinct hashes that differ in high bits only, so that slots collide.
   const hash = fc.nat(600).map((n) => (n % 7) + Math.floor(n / 7) * 2 ** 24);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), hash), { maxLength: 3000 }), (steps) => {
       const hashes = new KeyHashes();
       const model = new Map<number, number>();

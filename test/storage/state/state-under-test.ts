@@ -148,7 +148,7 @@ export class StateUnderTest {
 
   /** Appends and writes records up to an index; the pending index lets go of them. */
   async apply(upTo: number): Promise<void> {
-    for (let index = this.applier.appliedIndex + 1; index <= upTo; ) {
+    for (let index = this.applier.appliedIndex + 1; index <= upTo;) {
       if (this.applier.append(this.memory, this.records[index - 1] as number)) index++;
       else await this.applier.flush({ sync: false });
     }

@@ -1,6 +1,6 @@
 /** The passes that compact deleted keys out of the tables. */
 import * as fs from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
@@ -108,7 +108,7 @@ testAddon('steps between writes and flushes change no value', async () => {
     isFlushed: fc.boolean(),
     steps: fc.nat(6),
   });
-  const property = fc.asyncProperty(fc.array(change, { minLength: 8 }), async (changes) => {
+  const property = fc.property(fc.array(change, { minLength: 8 }), async (changes) => {
     const store = await open(`${temporaryFolder()}/state`);
     const model = new Array<string | undefined>(keyCount).fill(undefined);
     for (const [round, { from, length, isDelete, isFlushed, steps }] of changes.entries()) {

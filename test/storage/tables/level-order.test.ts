@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
@@ -20,6 +20,7 @@ import { answer } from '../../../src/storage/state/kv/query-memory.js';
 import { checkState, tableDeps, tablesIn } from '../../../src/storage/tables/index.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { testAddon, testKernel } from '../../fixtures/addon.js';
+import { withErrorInReport } from '../../fixtures/properties.js';
 import { editOf, type Table, type Write, writeFolder } from './leveldb-folder-bytes.js';
 import { fragment } from './leveldb-log-bytes.js';
 
@@ -121,7 +122,7 @@ const steps = fc.array(
 
 for (const [name, kernel] of Object.entries(bindings)) {
   testKernel(kernel)(`${name}: reads give the newest version, wherever it lies`, async () => {
-    const property = fc.asyncProperty(layouts, steps, async (layout, later) => {
+    const property = fc.property(layouts, steps, async (layout, later) => {
       const { folder, model } = folderOf(layout);
       let store = await open(folder, kernel);
       try {
@@ -147,7 +148,7 @@ for (const [name, kernel] of Object.entries(bindings)) {
         fs.rmSync(folder, { recursive: true });
       }
     });
-    await fc.assert(property, { numRuns: 25, endOnFailure: true, includeErrorInReport: true });
+    await fc.assert(property, { numRuns: 25, endOnFailure: true, ...withErrorInReport });
   });
 }
 

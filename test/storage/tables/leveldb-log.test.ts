@@ -35,8 +35,8 @@ const lists = fc
   .array(lengths, { maxLength: 8 })
   .map((sizes) => sizes.map((size, i) => Buffer.alloc(size, i + 1)));
 
-test('records of any length come back whole', () => {
-  fc.assert(
+test('records of any length come back whole', async () => {
+  await fc.assert(
     fc.property(lists, (records) => {
       assert.equal(check(logOf(records)), { verdict: { kind: 'sound' }, records });
     }),
@@ -63,8 +63,8 @@ test('a log cut anywhere is sound between records and torn inside, with the reco
   }
 });
 
-test('a flipped bit anywhere is damage, never an end', () => {
-  fc.assert(
+test('a flipped bit anywhere is damage, never an end', async () => {
+  await fc.assert(
     fc.property(lists, fc.nat(), fc.nat({ max: 7 }), (records, seed, bit) => {
       const log = logOf(records);
       if (log.length === 0) return;

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
@@ -79,7 +79,7 @@ testAddon('every kind of read repairs any four pages, and any run of a sixteenth
     });
     const damage = fc.oneof(fc.array(page, { minLength: 1, maxLength: 4 }), run);
     const reader = fc.constantFrom(...Object.values(readers));
-    const property = fc.asyncProperty(damage, reader, async (pages, read) => {
+    const property = fc.property(damage, reader, async (pages, read) => {
       changeFile(table, (bytes) => {
         for (const one of pages) randomBytes(pageBytes).copy(bytes, one * pageBytes);
       });

@@ -71,8 +71,8 @@ const batches = fc
     });
   });
 
-test('what was sealed opens as it was, whatever the payloads are', () => {
-  fc.assert(
+test('what was sealed opens as it was, whatever the payloads are', async () => {
+  await fc.assert(
     fc.property(batches, (records) => {
       const { bytes } = seal(records);
       const { records: found, fault } = open(bytes);
@@ -83,8 +83,8 @@ test('what was sealed opens as it was, whatever the payloads are', () => {
   );
 });
 
-test('no sector of a sealed batch is zero, and everything behind it is', () => {
-  fc.assert(
+test('no sector of a sealed batch is zero, and everything behind it is', async () => {
+  await fc.assert(
     fc.property(batches, (records) => {
       const { bytes, byteLength } = seal(records);
       for (let at = 0; at < byteLength; at += limits.sectorBytes) {

@@ -48,9 +48,9 @@ test('a batch ends at the records that one may have', () => {
   assert.equal(it.batches, [1, limits.batchRecordsMax, 10]);
 });
 
-test('whatever is published in whatever steps, across the end of the ring, is there', () => {
+test('whatever is published in whatever steps, across the end of the ring, is there', async () => {
   const lengths = fc.array(fc.nat(900), { minLength: 1, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, fc.integer({ min: 1, max: 5 }), (sizes, step) => {
       const fs = folder();
       const it = new LoopUnderTest(fs, { ringBytes: 4096 });

@@ -20,10 +20,10 @@ test('a record takes its header, its payload and padding to 8 bytes', () => {
   }
 });
 
-test('a header reads back as written, with 53-bit numbers', () => {
+test('a header reads back as written, with 53-bit numbers', async () => {
   const u32 = fc.nat(0xffff_ffff);
   const u53 = fc.maxSafeNat();
-  fc.assert(
+  await fc.assert(
     fc.property(u32, fc.nat(65_535), u32, u53, u53, (length, kind, stream, index, ballot) => {
       const view = new DataView(new ArrayBuffer(64));
       const record = { length, kind, stream, index, ballot };

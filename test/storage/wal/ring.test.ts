@@ -1,5 +1,5 @@
 /** The ring: what a producer writes, a reader finds, in order, whatever wraps. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
@@ -17,10 +17,10 @@ function writeLength(memory: Uint8Array, payloadAt: number, length: number, mark
   memory.fill(mark, payloadAt, payloadAt + length);
 }
 
-test('records come out in order and whole, over many wraps and every rest at the end', () => {
+test('records come out in order and whole, over many wraps and every rest at the end', async () => {
   const windows = fc.constantFrom(1024, 4096);
   const sizes = fc.array(fc.integer({ min: 0, max: 700 }), { minLength: 1, maxLength: 400 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 0, max: 3 }), windows, (lengths, lag, window) => {
       const memory = new Uint8Array(4096);
       const writer = new RingWriter(memory, window);

@@ -84,9 +84,9 @@ test('a newer version is told from damage', () => {
   assert.equal(decodeSegmentHeader(bytes, 0, kernel), { kind: 'newer', version: 3 });
 });
 
-test('names and sequences are inverse, and sort alike', () => {
+test('names and sequences are inverse, and sort alike', async () => {
   assert.is(segmentName(42), '000000000000002a.wal');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.maxSafeNat(), fc.maxSafeNat(), (a, b) => {
       assert.is(segmentSequence(segmentName(a)), a);
       assert.is(segmentName(a) < segmentName(b), a < b);

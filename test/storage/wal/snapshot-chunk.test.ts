@@ -24,8 +24,8 @@ function payloadOf(pairs: readonly Pair[]): Uint8Array {
 const bytes = fc.uint8Array({ maxLength: 30 });
 const pairs = fc.array(fc.tuple(bytes, bytes, fc.maxSafeNat()), { minLength: 1, maxLength: 12 });
 
-test('every entry is found where it was put, and hashed by its parts', () => {
-  fc.assert(
+test('every entry is found where it was put, and hashed by its parts', async () => {
+  await fc.assert(
     fc.property(pairs, (list) => {
       const payload = payloadOf(list);
       const index = indexEntries(payload, list.length);
@@ -47,8 +47,8 @@ test('every entry is found where it was put, and hashed by its parts', () => {
   );
 });
 
-test('a wrong count, a missing or an extra byte is refused', () => {
-  fc.assert(
+test('a wrong count, a missing or an extra byte is refused', async () => {
+  await fc.assert(
     fc.property(pairs, (list) => {
       const payload = payloadOf(list);
       assert.is(indexEntries(payload, list.length - 1), null);

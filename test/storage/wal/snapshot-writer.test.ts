@@ -24,9 +24,9 @@ import { tableKernel } from './table-kernel.js';
 
 const path = snapshotPath(dir, 9);
 
-test('any entries in any chunk size are read back in order, and counted', () => {
+test('any entries in any chunk size are read back in order, and counted', async () => {
   const entry = fc.tuple(fc.uint8Array({ maxLength: 20 }), fc.uint8Array(), fc.maxSafeNat());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(entry, { maxLength: 40 }),
       fc.integer({ min: 1, max: 400 }),

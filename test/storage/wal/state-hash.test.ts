@@ -15,16 +15,16 @@ function hashOf(rows: readonly Row[]): bigint {
 const u32 = fc.nat({ max: 0xffffffff });
 const rows = fc.array(fc.tuple(u32, u32, u32, u32, fc.maxSafeNat()), { maxLength: 20 });
 
-test('the order of entries does not matter', () => {
-  fc.assert(
+test('the order of entries does not matter', async () => {
+  await fc.assert(
     fc.property(rows, (list) => {
       assert.is(hashOf(list), hashOf(list.toReversed()));
     }),
   );
 });
 
-test('any one changed number changes both halves', () => {
-  fc.assert(
+test('any one changed number changes both halves', async () => {
+  await fc.assert(
     fc.property(fc.tuple(u32, u32, u32, u32, fc.maxSafeNat()), fc.nat({ max: 4 }), (row, at) => {
       const changed = row.map((n, i) => (i === at ? (n === 0 ? 1 : n - 1) : n));
       const other = hashOf([

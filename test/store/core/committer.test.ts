@@ -128,7 +128,7 @@ test('any room that comes in any steps lets all in, in the order of the calls', 
   const sizes = fc.array(fc.nat(120), { minLength: 1, maxLength: 30 });
   const steps = fc.array(fc.nat(300), { minLength: 1, maxLength: 30 });
   await fc.assert(
-    fc.asyncProperty(sizes, steps, async (lengths, rooms) => {
+    fc.property(sizes, steps, async (lengths, rooms) => {
       const { log, committer, heard, put } = world();
       log.room = 60;
       for (const [i, length] of lengths.entries()) put(`${i}`, 'v'.repeat(length));

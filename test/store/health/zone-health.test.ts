@@ -1,5 +1,5 @@
 /** Critical zones against the loss of each zone in turn. A failure prints its seed and layout. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { criticalZones } from '../../../src/runtime/base/index.js';
@@ -36,7 +36,7 @@ function healthOf({ zones, shards, silent = () => false, values = [] }: Cluster)
   return judge({ kind: 'cluster', nodes, shards: placed });
 }
 
-test('a zone is critical exactly if too few parts have a copy outside it', () => {
+test('a zone is critical exactly if too few parts have a copy outside it', async () => {
   const parts = fc.array(fc.array(fc.constantFrom(...'abcde'), { minLength: 1, maxLength: 3 }));
   const property = fc.property(parts, fc.nat(5), (all, mayLose) => {
     const fatal = [...'abcde'].filter((lost) => {
@@ -45,10 +45,10 @@ test('a zone is critical exactly if too few parts have a copy outside it', () =>
     });
     assert.equal(criticalZones(all, mayLose).sort(), fatal);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });
 
-test('health names the shards that stop when the zone is lost, for any number of replicas', () => {
+test('health names the shards that stop when the zone is lost, for any number of replicas', async () => {
   const clusters = layouts(2, 9).chain((layout) => {
     const numbers = [...layout].map((_, at) => at + 1);
     const voters = fc.subarray(numbers, { minLength: 1 });
@@ -66,10 +66,10 @@ test('health names the shards that stop when the zone is lost, for any number of
     assert.equal(found, outages);
     for (const { zone } of outages) assert.match(findings.join(), `loss of zone ${zone} would`);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-test('a survey counts the values that cannot be read when the zone is lost', () => {
+test('a survey counts the values that cannot be read when the zone is lost', async () => {
   const places = fc.uniqueArray(fc.nat(8), { minLength: 1, maxLength: 2 });
   const values = fc.tuple(fc.integer({ min: 1, max: 4 }), fc.nat(3)).chain(([data, parity]) => {
     const stripe = fc.array(places, { minLength: data + parity, maxLength: data + parity });
@@ -94,7 +94,7 @@ test('a survey counts the values that cannot be read when the zone is lost', () 
       assert.is(tally.valuesByCriticalZone.get(zone) ?? 0, unreadable.length);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 const three = [

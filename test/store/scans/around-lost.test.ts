@@ -1,6 +1,6 @@
 /** A cursor around lost ranges returns each sound key once, and reports all other keys. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import {
   intervalFrom,
@@ -44,7 +44,7 @@ test('for any lost ranges, direction, page size and seek', async () => {
     fc.nat(8),
     fc.nat(29),
   ] as const;
-  const property = fc.asyncProperty(...given, async (lost, reverse, count, ahead, target) => {
+  const property = fc.property(...given, async (lost, reverse, count, ahead, target) => {
     const reported: KeyInterval[] = [];
     const cursor = new AroundLost({
       range: { reverse },
@@ -71,7 +71,7 @@ test('for any lost ranges, direction, page size and seek', async () => {
 
 test('where reads beside a lost range fail too, each key is returned or reported', async () => {
   const given = [span, fc.boolean(), fc.nat(8)] as const;
-  const property = fc.asyncProperty(...given, async ([first, last], reverse, count) => {
+  const property = fc.property(...given, async ([first, last], reverse, count) => {
     const bounds = { first: key(first), last: key(last), hidesOlder: false, newestVersion: 0 };
     const open = (part: KeyRange): StoreCursor => {
       const cursor = cursorOver(part, [[first - 1, last + 1]], 0);

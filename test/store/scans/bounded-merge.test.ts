@@ -35,7 +35,7 @@ test('a scan returns the same entries, whether or not it may keep its buffers', 
     count: fc.integer({ min: 1, max: 4 }),
     seek: fc.option(fc.nat(25), { freq: 2 }),
   });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step),
     fc.boolean(),
     fc.constantFrom(0, 64 * MiB),

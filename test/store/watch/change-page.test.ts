@@ -1,5 +1,5 @@
 /** A page has the commands that write a key of its range, also after a trip to another thread. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInRange, nameOf } from '../../../src/protocols/transaction/index.js';
@@ -15,7 +15,7 @@ const key = fc.uint8Array({ maxLength: 2, max: 2 });
 const range = fc.record({ gt: key, gte: key, lt: key, lte: key }, { requiredKeys: [] });
 const log = fc.array(fc.array(key, { maxLength: 3 }), { maxLength: 12 });
 
-test('it selects commands as the names of their keys do', () => {
+test('it selects commands as the names of their keys do', async () => {
   const property = fc.property(range, log, (bounds, commands) => {
     const builder = new ChangePageBuilder(bounds, 0);
     for (const [at, keys] of commands.entries()) {
@@ -32,10 +32,10 @@ test('it selects commands as the names of their keys do', () => {
       all.filter(({ names }) => names.some(isWanted)),
     );
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-test('it tells whether it has a large value, and where each version ends', () => {
+test('it tells whether it has a large value, and where each version ends', async () => {
   const types = fc.array(fc.constantFrom('put', 'put', 'put', 'blob'), { maxLength: 2 });
   const property = fc.property(fc.array(types, { maxLength: 6 }), (commands) => {
     const builder = new ChangePageBuilder({}, 0);
@@ -53,7 +53,7 @@ test('it tells whether it has a large value, and where each version ends', () =>
       assert.is(page.commands.startAt(page.commands.countUpTo(version)), end);
     }
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test.run();

@@ -1,5 +1,5 @@
 /** The index of spans agrees with a list of them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SpanIndex } from '../../../src/store/watch/index.js';
@@ -9,7 +9,7 @@ const spans = fc.array(fc.record({ low: name, high: fc.option(name), isRemoved: 
   size: 'medium',
 });
 
-test('it finds exactly the spans that contain a name, also after removals', () => {
+test('it finds exactly the spans that contain a name, also after removals', async () => {
   const property = fc.property(spans, fc.array(name), (all, names) => {
     const index = new SpanIndex<number>();
     const removals = all.map((span, at) => index.add(span, at));
@@ -27,7 +27,7 @@ test('it finds exactly the spans that contain a name, also after removals', () =
       assert.is(index.has(name), expected.length > 0);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test.run();

@@ -1,5 +1,5 @@
 /** The latch table against a list that is searched in full. fast-check prints the seed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
@@ -17,7 +17,7 @@ const step = fc.oneof(
 );
 
 test('a write is granted when no earlier read or write of its keys is left', async () => {
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (all) => {
+  const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), async (all) => {
     const latches = new Latches();
     let list: { readonly latch: Latch; readonly covers: number[]; isReleased: boolean }[] = [];
     for (const one of all) {

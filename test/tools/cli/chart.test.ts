@@ -15,9 +15,9 @@ test('a bar has eight steps a column', () => {
   assert.is(bar(1e-9, 1, 10), '▏', 'something is more than nothing');
 });
 
-test('a longer value never has a shorter bar, and a gauge always fills its width', () => {
+test('a longer value never has a shorter bar, and a gauge always fills its width', async () => {
   const ratio = fc.double({ min: 0, max: 1, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(ratio, ratio, fc.integer({ min: 1, max: 30 }), (a, b, width) => {
       const [small, large] = [Math.min(a, b), Math.max(a, b)];
       assert.ok(textWidth(bar(small, 1, width)) <= textWidth(bar(large, 1, width)));

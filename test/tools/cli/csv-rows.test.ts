@@ -1,5 +1,5 @@
 /** The splitter of CSV reads what a writer has written, however the input is cut into chunks. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -22,7 +22,7 @@ function split(input: string, quoting: Quoting, lengths: readonly number[] = [])
   return [...rows, ...splitter.split(input.slice(from), true)];
 }
 
-test('quoted cells come back as they were', () => {
+test('quoted cells come back as they were', async () => {
   const table = fc.array(fc.array(text, { minLength: 2 }));
   const written = (cell: string) =>
     /[",\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
@@ -38,10 +38,10 @@ test('quoted cells come back as they were', () => {
       );
     },
   );
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test('each line of any input is in exactly one row, which has its number', () => {
+test('each line of any input is in exactly one row, which has its number', async () => {
   const quoting = fc.constantFrom<Quoting>('double', 'none');
   const property = fc.property(text, quoting, cuts, (start, quoting, lengths) => {
     const input = `${start}a`;
@@ -57,7 +57,7 @@ test('each line of any input is in exactly one row, which has its number', () =>
     }
     assert.equal(left, []);
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });
 
 test.run();

@@ -5,8 +5,8 @@ import * as assert from 'uvu/assert';
 import { decodeText, encodeBytes, textEncodings } from '../../../src/tools/cli/common/encoding.js';
 import { codeThrown } from '../../fixtures/failures.js';
 
-test('what is encoded decodes to the same bytes, in whatever encoding was used', () => {
-  fc.assert(
+test('what is encoded decodes to the same bytes, in whatever encoding was used', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.constantFrom(...textEncodings), (bytes, wanted) => {
       const { text, encoding } = encodeBytes(bytes, wanted);
       assert.equal(decodeText(text, encoding, 'it'), Buffer.from(bytes));

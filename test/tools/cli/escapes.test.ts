@@ -1,5 +1,5 @@
 /** Stored text cannot steer the terminal or forge a line, whichever command prints it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { escapedText } from '../../../src/tools/cli/text/escapes.js';
@@ -79,9 +79,9 @@ test('a pipe gets the exact value', async () => {
   assert.is(JSON.parse(await get('get', hostile, '-o', 'json')).value, hostile);
 });
 
-test('escaped JSON keeps its meaning', () => {
+test('escaped JSON keeps its meaning', async () => {
   const unit = fc.constantFrom(...hostile, '\\', '"', '\u007f', '\u2028', '\0');
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.string({ unit }),
       (text) => JSON.parse(escapedText(JSON.stringify(text))) === text,

@@ -1,5 +1,5 @@
 /** themis import stores what a line says, or names the line and keeps those before it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { memberText } from '../../../src/tools/cli/backup/json-member.js';
@@ -27,8 +27,8 @@ test('its batches fit the smallest log', async () => {
   assert.equal(outcome, { exit: 0, err: '', values });
 });
 
-test('the text of a member is that of JSON.stringify, however it is indented', () => {
-  fc.assert(
+test('the text of a member is that of JSON.stringify, however it is indented', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.jsonValue(), fc.nat(3), (before, value, indent) => {
       const json = JSON.stringify({ before, value, after: { value: 1 } }, null, indent);
       return memberText(json, 'value') === JSON.stringify(value);

@@ -26,8 +26,8 @@ test('colours take no room, wide characters two, marks none', () => {
   for (const [text, width] of cases) assert.is(textWidth(text), width, JSON.stringify(text));
 });
 
-test('fit never exceeds the width, and leaves alone what fits', () => {
-  fc.assert(
+test('fit never exceeds the width, and leaves alone what fits', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.integer({ min: 0, max: 40 }), (text, width) => {
       const cut = fit(text, width);
       assert.ok(textWidth(cut) <= width || textWidth(text) <= width);
@@ -55,8 +55,8 @@ test('printable shows text as it is and everything else as escapes', () => {
   assert.is(printable(Buffer.from('\\x41')), '\\\\x41');
 });
 
-test('two different values never look alike', () => {
-  fc.assert(
+test('two different values never look alike', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
       if (Buffer.compare(a, b) !== 0) assert.is.not(printable(a), printable(b));
     }),
@@ -64,8 +64,8 @@ test('two different values never look alike', () => {
   );
 });
 
-test('what is printed moves no cursor', () => {
-  fc.assert(
+test('what is printed moves no cursor', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       assert.not.match(printable(bytes), /\p{Control}/u);
     }),

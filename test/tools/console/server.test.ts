@@ -1,7 +1,7 @@
 /** The console's server: its guards, the key browser, and plans before actions. */
 // real-time: it serves on a socket
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis } from '../../../src/api/database/index.js';
@@ -203,7 +203,10 @@ test('every key is listed once, as printable text that leads back to it', () => 
   return served(async ({ page, store }) => {
     const seed = Date.now();
     const odd = ['<img src=x>', '\\x41', 'A', '\u001b[2J', '\u202eé', '\ufeffa', 'a+b&c=%20?#'];
-    const bytes = fc.sample(fc.uint8Array({ minLength: 1, maxLength: 4 }), { numRuns: 60, seed });
+    const bytes = await fc.sample(fc.uint8Array({ minLength: 1, maxLength: 4 }), {
+      numRuns: 60,
+      seed,
+    });
     const given = [
       ...odd.map((text) => Buffer.from(text)),
       ...bytes.map((one) => Buffer.from(one)),

@@ -220,7 +220,7 @@ export class SlotMover {
     { upTo, last }: { readonly upTo: number; readonly last: number },
   ): Promise<void> {
     try {
-      for (let at = upTo; at < last; ) at = (await this.#follow(from, to, slots, at)).version;
+      for (let at = upTo; at < last;) at = (await this.#follow(from, to, slots, at)).version;
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
       // No later change would correct a comparison that missed these writes.
@@ -255,7 +255,7 @@ export class SlotMover {
     end: Uint8Array | null,
   ): Promise<Map<string, StoreEntry>> {
     const found = new Map<string, StoreEntry>();
-    for (let after = start; ; ) {
+    for (let after = start; ;) {
       const behind: Uint8Array | null = after;
       const page: SlotPage = await movesOf(leader, (moves) => moves.entries(behind, slots));
       const { entries, upTo } = page;

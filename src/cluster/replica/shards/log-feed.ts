@@ -40,7 +40,7 @@ export async function lastOrphanedCommit(
 ): Promise<number> {
   let [orphaned, next] = [start, start + 1];
   let position: number | null = null;
-  for (const end = group.commitIndex; next <= end; ) {
+  for (const end = group.commitIndex; next <= end;) {
     const read: Awaited<ReturnType<StoredLog['readFrom']>> =
       next < group.firstIndex ? await log.readFrom(next, position) : null;
     const block: EntryBlock | undefined = read?.block ?? group.blocksBetween(next, end)[0];

@@ -189,7 +189,7 @@ export class RangeRepair {
     const { backend, setting, metrics } = this.#deps;
     let bytes = 0;
     const taken: StoredRange[] = [];
-    for (let wanted = ranges; wanted[0] !== undefined; ) {
+    for (let wanted = ranges; wanted[0] !== undefined;) {
       const page = await this.#askPage(peer, wanted[0], index);
       if (page === null) break;
       await backend.compute('apply-range-page', { ...setting, page });

@@ -18,8 +18,7 @@
 import { limits } from '../../../runtime/config/index.js';
 
 type SpacingState =
-  | { readonly kind: 'off'; overlaps: number }
-  | { readonly kind: 'on'; credit: number };
+  { readonly kind: 'off'; overlaps: number } | { readonly kind: 'on'; credit: number };
 
 /** A futile trial thus delays too few rounds to show in the 99th percentile. */
 const overlapsPerTrial = 256;

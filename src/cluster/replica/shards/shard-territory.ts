@@ -252,7 +252,7 @@ export class ShardTerritory {
     const keysMax = isLong ? limits.splitPageKeys : limits.busySplitPageKeys;
     const bytesMax = isLong ? limits.splitPageBytes : limits.busySplitPageBytes;
     const read: StoreEntry[] = [];
-    for (let bytes = 0; bytes < bytesMax && read.length < keysMax; ) {
+    for (let bytes = 0; bytes < bytesMax && read.length < keysMax;) {
       const more = await cursor.nextv(keysMax - read.length);
       if (more.length === 0) break;
       read.push(...more);

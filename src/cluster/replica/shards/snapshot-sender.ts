@@ -233,7 +233,7 @@ function headOf(parts: readonly Uint8Array[]): Uint8Array {
 /** The parts of a head. */
 export function partsOf(head: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  for (let at = 0; at < head.length; ) {
+  for (let at = 0; at < head.length;) {
     const end = at + 4 + viewOf(head).getUint32(at, true);
     parts.push(head.subarray(at + 4, end));
     at = end;

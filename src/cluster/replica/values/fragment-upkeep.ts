@@ -96,7 +96,7 @@ export class FragmentUpkeep {
   /** Verifies the fragments from a position of the index on, one in each step. */
   async *scrub(devices: DeviceSet, first: number, meter: WorkMeter): AsyncGenerator<ScrubStep> {
     const { fragments } = this.#deps;
-    for (let cursor: number | null = first; cursor !== null; ) {
+    for (let cursor: number | null = first; cursor !== null;) {
       const after = cursor;
       const found: (ExpectedFragment & { readonly bytes: number })[] = [];
       cursor = devices.visit(after, 1, (name, { digest, bytes }) => {
@@ -140,7 +140,7 @@ export class FragmentUpkeep {
     const { fragments, timers, background } = this.#deps;
     const devices: DeviceSet | null = fragments.opened;
     const pass = background.begin('survey');
-    for (let cursor: number | null = 0; cursor !== null && devices !== null; ) {
+    for (let cursor: number | null = 0; cursor !== null && devices !== null;) {
       const from: number = cursor;
       cursor = await pass.step(() =>
         devices.visit(from, limits.garbageStepEntries, (name, place) => {

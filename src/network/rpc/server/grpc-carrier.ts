@@ -71,7 +71,9 @@ export class GrpcCarrier {
     assert(dispatch !== undefined, 'grpc-js listens for streams');
     this.#http2.removeAllListeners('stream');
     this.#dispatch = dispatch;
-    this.#http2.on('stream', (stream, headers) => this.#arrive(stream, headers));
+    this.#http2.on('stream', (stream, headers) => {
+      this.#arrive(stream as ServerHttp2Stream, headers);
+    });
     this.#http2.updateSettings({
       initialWindowSize: limits.rpcWindowBytes,
       maxHeaderListSize: limits.rpcHeaderBytesMax,

@@ -81,8 +81,7 @@ export type VotingRecord<Operations = OperationList> =
   | { readonly kind: 'vote'; readonly vote: Vote };
 
 export type TransactionRecord<Operations = OperationList> =
-  | DecidedRecord<Operations>
-  | VotingRecord<Operations>;
+  DecidedRecord<Operations> | VotingRecord<Operations>;
 
 /** Keys of all records. */
 export const recordKeys: KeyRange = {

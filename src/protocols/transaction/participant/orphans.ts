@@ -32,7 +32,7 @@ export class Orphans {
 
   /** Runs recovery steps for one transaction until its part is gone or stops changing. */
   async endNow(transaction: string): Promise<void> {
-    for (let part = this.#deps.partOf(transaction); part !== undefined; ) {
+    for (let part = this.#deps.partOf(transaction); part !== undefined;) {
       const { state, operations } = part;
       await this.#advanceAll([part], part);
       const next = this.#deps.partOf(transaction);

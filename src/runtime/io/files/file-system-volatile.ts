@@ -33,7 +33,7 @@ class SparseFile {
   }
 
   write(source: Uint8Array, position: number): number {
-    for (let done = 0; done < source.length; ) {
+    for (let done = 0; done < source.length;) {
       const index = Math.floor((position + done) / pageBytes);
       const start = (position + done) % pageBytes;
       const piece = source.subarray(done, done + pageBytes - start);

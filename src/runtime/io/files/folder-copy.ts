@@ -161,7 +161,7 @@ async function writeData(target: FileHandle, bytes: Buffer, at: number): Promise
     const part = bytes.subarray(from, from + holeBytes);
     if (part.equals(hole.subarray(0, part.length))) continue;
     hasData = true;
-    for (let done = 0; done < part.length; ) {
+    for (let done = 0; done < part.length;) {
       const { bytesWritten } = await target.write(part, done, part.length - done, at + from + done);
       done += bytesWritten;
     }

@@ -56,7 +56,7 @@ export function writeVectorWhole(
   position: number,
 ): void {
   let at = position;
-  for (let rest = sources; rest.length > 0; ) {
+  for (let rest = sources; rest.length > 0;) {
     const count = file.writeVector(rest, at);
     if (count === 0)
       throw noProgress(
@@ -75,7 +75,7 @@ export function readVectorWhole(
   position: number,
 ): number {
   let at = position;
-  for (let rest = targets; rest.length > 0; ) {
+  for (let rest = targets; rest.length > 0;) {
     const count = file.readVector(rest, at);
     if (count === 0) break;
     at += count;

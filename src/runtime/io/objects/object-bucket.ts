@@ -110,7 +110,7 @@ export class BucketObjects implements ObjectStore {
     const prefix = this.#place.prefix + (folder === '' ? '' : `${folder}/`);
     const first = `?list-type=2&delimiter=%2F&prefix=${encodeURIComponent(prefix)}`;
     const names = new Set<string>();
-    for (let path = first; ; ) {
+    for (let path = first; ;) {
       const page = (await this.#request({ method: 'GET', path })).body.toString();
       for (const key of [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')]) {
         // A server that ignores the delimiter lists the objects of subfolders.

@@ -25,7 +25,7 @@ class SocketFramePort implements FramePort {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    socket.on('data', (chunk) => this.#take(chunk));
+    socket.on('data', (chunk: Buffer) => this.#take(chunk));
     socket.on('drain', () => this.listener.drained());
     // The other end closed its half and no longer reads.
     socket.on('end', () => socket.destroySoon());

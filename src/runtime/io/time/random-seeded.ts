@@ -84,7 +84,7 @@ class Sfc32Stream implements RandomStream {
   }
 
   fill(bytes: Uint8Array): void {
-    for (let i = 0; i < bytes.length; ) {
+    for (let i = 0; i < bytes.length;) {
       let word = this.u32();
       const end = Math.min(i + 4, bytes.length);
       for (; i < end; i++) {

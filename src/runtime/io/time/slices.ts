@@ -19,7 +19,7 @@ export async function inSlices(
   pace: SlicePace,
   work: (from: number, to: number) => number | Promise<number>,
 ): Promise<void> {
-  for (let from = 0, next = Math.ceil(size / 8); from < count; ) {
+  for (let from = 0, next = Math.ceil(size / 8); from < count;) {
     const to = Math.min(count, from + next);
     await pace();
     const fitting = Math.ceil(((to - from) * limits.sliceBytes) / (await work(from, to)));

@@ -322,7 +322,7 @@ export class Applier {
   /** Blobs that a later operation of the same group replaces: they never reach the store. */
   #dropReplacedBlobs(group: OperationGroup): void {
     const { memory, offsets, order, size } = group;
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const end = group.endOfKey(at);
       for (let i = at; i < end - 1; i++) {
         const offset = offsets[order[i] as number] as number;
@@ -336,7 +336,7 @@ export class Applier {
   /** The newest operation on each key. Nothing is allocated per operation, unless it is large. */
   #encode({ group, batch }: ApplyBuffer): void {
     const { memory, offsets, versions, order, size } = group;
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const end = group.endOfKey(at);
       const operation = order[end - 1] as number;
       this.#encodeOne(batch, memory, offsets[operation] as number, versions[operation] as number);

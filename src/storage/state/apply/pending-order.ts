@@ -62,7 +62,7 @@ export class PendingOrder {
     const selection = new Selection(this.#pending, this.#memory, search);
     let maySort = true;
     // Newest first, because that run stays pending for longest.
-    for (let end = this.#pending.countUpTo(search.version); end > 0; ) {
+    for (let end = this.#pending.countUpTo(search.version); end > 0;) {
       const start = Math.max(0, end - 1 - ((oldestNumber + end - 1) % runOperations));
       const isWhole = end - start === runOperations;
       let order = isWhole ? this.#sorted.get(oldestNumber + start) : undefined;

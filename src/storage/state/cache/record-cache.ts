@@ -281,7 +281,7 @@ export class RecordCache {
   /** Reserves room after the newest record, evicting the oldest ones. */
   #reserve(bytes: number): number {
     const { length } = this.#memory;
-    for (let moves = 0; ; ) {
+    for (let moves = 0; ;) {
       const toEnd = length - this.#next;
       const needed = toEnd < bytes ? toEnd + bytes : bytes;
       if (length - this.#used >= needed) {

@@ -217,7 +217,7 @@ function* walk(
   fitsEnd: (key: string) => boolean,
 ): Generator<TreapNode> {
   const ahead: TreapNode[] = [];
-  for (let node = root; ; ) {
+  for (let node = root; ;) {
     while (node !== null) {
       const fits = fitsStart(node.key);
       if (fits) ahead.push(node);

@@ -87,7 +87,7 @@ const nothing = new Uint8Array(0);
 export function readValues(bytes: Buffer): (Buffer | undefined)[] {
   const view = viewOf(bytes);
   const values: (Buffer | undefined)[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = view.getUint32(at + 4, true);
     at += packedHeaderBytes;
     if (length === none) {
@@ -112,7 +112,7 @@ export function entriesBytesOf(answer: Uint8Array, length: number): number {
 
 /** Takes an entry at least; returns a view. */
 export function lastKeyOf(packed: Buffer): Buffer {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const keyAt = at + packedHeaderBytes;
     const keyEnd = keyAt + u32(packed, at);
     at = keyEnd + u32(packed, at + 4);
@@ -134,7 +134,7 @@ function pack(entries: readonly KeyValueEntry[]): Buffer {
 export function readEntries(packed: Buffer): KeyValueEntry[] {
   const parts = new PackedParts(packed);
   const entries: KeyValueEntry[] = [];
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const keyAt = at + packedHeaderBytes;
     const valueAt = keyAt + u32(packed, at);
     at = valueAt + u32(packed, at + 4);

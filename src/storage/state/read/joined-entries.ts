@@ -56,7 +56,7 @@ export function visitJoined(
   join: StampedJoin,
   visitor: EntryVisitor,
 ): boolean {
-  for (let from = 0; from < entries.length; ) {
+  for (let from = 0; from < entries.length;) {
     answer.clear();
     let added = 0;
     while (addJoined(entries[from + added], join)) added++;

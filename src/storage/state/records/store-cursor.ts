@@ -117,7 +117,7 @@ export async function* pagesOf<Entry>(
   most = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Entry[], void, undefined> {
   try {
-    for (let left = most; left > 0; ) {
+    for (let left = most; left > 0;) {
       const page = await cursor.nextv(Math.min(count, left));
       if (page.length === 0) return;
       left -= page.length;

@@ -92,7 +92,7 @@ async function writeParts(
     part = [];
   };
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const piece = chunk.subarray(at, at + partBytes - (bytes % partBytes));
       part.push(piece);
       at += piece.length;

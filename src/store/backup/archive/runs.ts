@@ -101,7 +101,7 @@ export async function* readAhead<T>(
   read: (index: number) => Promise<T>,
 ): AsyncGenerator<T> {
   const reads: Promise<T>[] = [];
-  for (let next = first; ; ) {
+  for (let next = first; ;) {
     while (next <= last && reads.length < ahead) {
       const begun = read(next++);
       begun.catch(harmless('it is awaited below'));
@@ -124,7 +124,7 @@ async function* mergedPair(olderRun: Run, newerRun: Run): Run {
   const [older, newer] = [olderRun[Symbol.asyncIterator](), newerRun[Symbol.asyncIterator]()];
   let a: readonly CommandOperation[] = [];
   let b: readonly CommandOperation[] = [];
-  for (let [i, j] = [0, 0]; ; ) {
+  for (let [i, j] = [0, 0]; ;) {
     if (i === a.length) [a, i] = [(await older.next()).value ?? [], 0];
     if (j === b.length) [b, j] = [(await newer.next()).value ?? [], 0];
     if (a.length === 0 && b.length === 0) return;

@@ -156,7 +156,7 @@ export class Shipper {
       step.reader.load(step.version),
     );
     for (const { reader, version } of steps) {
-      for (let span = await reader.next(version); span !== null; ) {
+      for (let span = await reader.next(version); span !== null;) {
         await this.#append(span.memory, span.mayHaveLarge);
         span = await reader.next(version);
       }

@@ -209,7 +209,7 @@ export class ShardLogReader {
 
   /** Reads pages until one has the next command up to a version, or that version is reached. */
   async load(upTo: number): Promise<void> {
-    for (let stalls = 0; this.version < upTo; ) {
+    for (let stalls = 0; this.version < upTo;) {
       if (this.#page.commands.countUpTo(upTo) > this.#next) return;
       this.#reach(Math.min(upTo, this.#page.upTo));
       if (this.version === upTo) break;

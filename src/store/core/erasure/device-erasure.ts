@@ -76,7 +76,7 @@ export async function visitFragments(
   backend: Backend,
   visit: Parameters<DeviceSet['visit']>[2],
 ): Promise<void> {
-  for (let cursor: number | null = 0; cursor !== null; ) {
+  for (let cursor: number | null = 0; cursor !== null;) {
     cursor = devices.visit(cursor, limits.garbageStepEntries, visit);
     if (cursor !== null) await keepAlivePause(backend, 0);
   }

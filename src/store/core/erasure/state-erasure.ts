@@ -91,7 +91,7 @@ class StateErasure {
     await this.#verifyOrder();
     const { lastSequence, lastLevel } = await this.#describe();
     // LevelDB compacts down to the level that was the last at the call, and may add one meanwhile.
-    for (let [before, level] = [-1, lastLevel]; level > before; ) {
+    for (let [before, level] = [-1, lastLevel]; level > before;) {
       await this.#compact(firstKey, lastKey);
       [before, level] = [level, (await this.#describe()).lastLevel];
     }
@@ -103,14 +103,14 @@ class StateErasure {
   /** A compaction keeps the tombstone of a key until the order of its versions is verified. */
   async #verifyOrder(): Promise<void> {
     const { store } = this.#deps.state;
-    for (let isVerified = false; !isVerified; ) {
+    for (let isVerified = false; !isVerified;) {
       const step = await this.#reportingDamage(store.tables?.checkOrder(limits.orderStepBytes));
       isVerified = step?.endsPass ?? true;
     }
   }
 
   async #removeDeadValues(sequence: number): Promise<Obstacle | null> {
-    for (let from: Uint8Array = firstKey; ; ) {
+    for (let from: Uint8Array = firstKey; ;) {
       const dead = await this.#findDead(sequence, from);
       if (dead === null) return null;
       let hasOneKey = false;
@@ -125,7 +125,7 @@ class StateErasure {
   }
 
   async #findDead(sequence: number, start: Uint8Array) {
-    for (let from = start; ; ) {
+    for (let from = start; ;) {
       const step = await this.#search(sequence, from, limits.erasureStepBytes);
       if (step.kind !== 'more') return step.kind === 'found' ? step : null;
       from = step.next;

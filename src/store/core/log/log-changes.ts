@@ -55,7 +55,7 @@ export function readHistory<Page>(
 ): Page {
   const { position, log, after, upTo } = query;
   const namesNow = () => fileSystem.list(`${log.directory}/log`).filter(isSegment);
-  for (let names = namesNow(); ; ) {
+  for (let names = namesNow(); ;) {
     const sequences = unbrokenSequences(names);
     const isKept = position !== null && position >= (sequences[0] ?? 0) * log.segmentBytes;
     try {

@@ -270,7 +270,7 @@ export class StateClient {
     this.#isClosing = true;
     if (this.isStalled) this.#rejectAll(noSpaceForState());
     // Another restart may follow the one that has just ended.
-    for (let last: Promise<void> | null = null; last !== this.#restarting; ) {
+    for (let last: Promise<void> | null = null; last !== this.#restarting;) {
       last = this.#restarting;
       await last;
     }
@@ -373,7 +373,7 @@ export class StateClient {
 
   /** Retries, because the new LevelDB may also run out of space before its loop runs. */
   async #restarted(first: ThemisError, restart: RestartState): Promise<StateDriver> {
-    for (let why = first; ; ) {
+    for (let why = first; ;) {
       try {
         return await restart(why, () => !this.#isClosing, this.#canStay);
       } catch (error) {

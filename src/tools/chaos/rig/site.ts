@@ -124,7 +124,7 @@ export class Site {
   }
 
   async sleep(ms: number): Promise<void> {
-    for (const endMs = machineMs() + ms; machineMs() < endMs; ) {
+    for (const endMs = machineMs() + ms; machineMs() < endMs;) {
       this.throwIfEnded();
       await pause(this.deps.timers, Math.max(1, Math.min(pollMs, endMs - machineMs())));
     }
@@ -171,7 +171,7 @@ export class Site {
   ): Promise<boolean | string> {
     let state: boolean | string = false;
     let isAsking = false;
-    for (const endMs = machineMs() + ms; machineMs() < endMs; ) {
+    for (const endMs = machineMs() + ms; machineMs() < endMs;) {
       if (!isAsking) {
         isAsking = true;
         void (async () => holds())()

@@ -60,7 +60,7 @@ async function throttleNodes(stage: Stage): Promise<void> {
   const { site } = stage;
   const throttle = async (host: string): Promise<void> => {
     const { random } = stage.fork(host);
-    for (let spentMs = 0; spentMs < stage.deps.roundMs; ) {
+    for (let spentMs = 0; spentMs < stage.deps.roundMs;) {
       const stopMs = 1 + random.below(throttleMsMax);
       const runMs = Math.ceil(stopMs / throttledShare) - stopMs;
       await site.sleep(stopMs).finally(stopped(stage, [host]));

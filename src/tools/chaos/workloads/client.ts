@@ -52,11 +52,7 @@ export interface ClientJob extends WorkloadSettings {
  * `probe`: writes to every shard; replies with the same number when the writes succeed.
  */
 export type ClientOrder =
-  | 'work'
-  | 'rest'
-  | `aim ${AimName} ${number}`
-  | 'cease'
-  | `probe ${number}`;
+  'work' | 'rest' | `aim ${AimName} ${number}` | 'cease' | `probe ${number}`;
 export type ClientReply = 'connected' | 'working' | 'resting' | 'aiming' | `probed ${number}`;
 
 export interface ChaosClientDeps {

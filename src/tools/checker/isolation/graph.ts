@@ -89,7 +89,7 @@ export class Graph {
     }
     if (!reachedBy.has(to)) return null;
     const path: Edge[] = [];
-    for (let node = to; node !== from || path.length === 0; ) {
+    for (let node = to; node !== from || path.length === 0;) {
       const edge = must(reachedBy.get(node), 'a node that was reached');
       path.push(edge);
       node = edge.from;

@@ -22,8 +22,7 @@ export type History<Input, Output> = readonly HistoryEvent<Input, Output>[];
 
 /** `open`: it was never answered, and may take effect at any time after its invocation. */
 export type OperationOutcome<Output> =
-  | { readonly kind: 'answered'; readonly output: Output }
-  | { readonly kind: 'open' };
+  { readonly kind: 'answered'; readonly output: Output } | { readonly kind: 'open' };
 
 export interface RecordedOperation<Input, Output> {
   readonly process: number;

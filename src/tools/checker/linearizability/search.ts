@@ -85,7 +85,7 @@ class SearchPath {
 
   /** Places every read-only operation that is valid in the current state. */
   observe(): void {
-    for (let entry = this.#list.first(); entry !== 0 && !this.#list.isOpen(entry); ) {
+    for (let entry = this.#list.first(); entry !== 0 && !this.#list.isOpen(entry);) {
       const isPlaced = this.#isObservation(entry) && this.#step(entry) !== refused;
       // Removing its return may have unblocked other operations.
       if (isPlaced) this.#push(entry, this.#state);

@@ -139,7 +139,7 @@ class Importer {
     const parts = this.#parts(entry);
     const head: Uint8Array[] = [];
     let isWhole = false;
-    for (let bytes = 0; bytes <= limits.valueBytesMax; ) {
+    for (let bytes = 0; bytes <= limits.valueBytesMax;) {
       const next = await parts.next();
       isWhole = next.done === true;
       if (next.done === true) break;

@@ -42,7 +42,7 @@ async function follow(context: CommandContext, change: ShardChange): Promise<Gro
   const words = () => sentence ?? 'No node answers.';
   const progress = startLoggedProgress(terminal, { clock, timers }, label, words);
   try {
-    for (let before: Health | null = null; ; ) {
+    for (let before: Health | null = null; ;) {
       const health = await healthUnlessDown(context);
       const group = health?.groups.find((one) => one.group === change.shard);
       if (group && health && before && hasEnded(change, health, before)) return group;

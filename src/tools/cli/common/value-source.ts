@@ -64,7 +64,7 @@ async function* readChunks(
   const handle = environment.fileSystem.open(path, { access: 'read' });
   const buffer = new Uint8Array(chunkBytes);
   try {
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       throwIfAborted(signal);
       const count = handle.read(buffer, 0, buffer.length, position);
       if (count === 0) return;

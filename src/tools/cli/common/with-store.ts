@@ -189,7 +189,7 @@ async function openOrAttach(
 ): Promise<Themis> {
   const { clock } = context.environment;
   let deadline = new Deadline(clock, limits.folderWaitMs);
-  for (let { readOnly } = flags; ; ) {
+  for (let { readOnly } = flags; ;) {
     try {
       return await opened(context, folder, { ...flags, readOnly });
     } catch (error) {

@@ -44,7 +44,7 @@ const waitMsMax = 120_000;
 /** Polls until `isDone`. Throws THEMIS_DEADLINE_EXCEEDED, which means that something is broken. */
 export async function waitFor(scene: Scene, isDone: () => Promise<boolean>): Promise<void> {
   const { signal, environment } = scene.context;
-  for (const endMs = now(scene) + scene.budgetMs + waitMsMax; !(await isDone()); ) {
+  for (const endMs = now(scene) + scene.budgetMs + waitMsMax; !(await isDone());) {
     throwIfAborted(signal);
     if (now(scene) > endMs) {
       const message = 'the demo makes no progress; themis doctor checks this machine';

@@ -1,9 +1,10 @@
 /** Watches that share the reader of a log, while they read at different speeds. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Watch } from '../../../../src/api/database/watch.js';
 import { GiB, KiB, MiB } from '../../../../src/runtime/base/index.js';
+import { withErrorInReport } from '../../../fixtures/properties.js';
 import { openWorld, pass } from '../expiry/expiry-world.js';
 
 const options = { inlineBytesMax: 64 * KiB, segmentBytes: MiB, snapshotLogBytes: GiB };
@@ -47,7 +48,7 @@ const besideEmptyRange: (typeof action extends fc.Arbitrary<infer Action> ? Acti
 
 test('each gets the commits of its range once, also when it resumes at its position', async () => {
   const actions = fc.array(action, { minLength: 30, maxLength: 40 });
-  const property = fc.asyncProperty(actions, async (all) => {
+  const property = fc.property(actions, async (all) => {
     const world = await openWorld(undefined, options);
     const { db } = world;
     const watchers: Watcher[] = [];
@@ -84,7 +85,7 @@ test('each gets the commits of its range once, also when it resumes at its posit
   await fc.assert(property, {
     numRuns: 12,
     examples: [[besideEmptyRange]],
-    includeErrorInReport: true,
+    ...withErrorInReport,
   });
 });
 

@@ -90,7 +90,7 @@ class Trial {
 
   async settled(): Promise<void> {
     const isRestoring = () => this.store.cluster.runningHosts().some((host) => host.isRestoring);
-    for (const isLate = world.deadline(); isRestoring() || whyNotWhole(this.store) !== null; ) {
+    for (const isLate = world.deadline(); isRestoring() || whyNotWhole(this.store) !== null;) {
       assert.not(isLate(), whyNotWhole(this.store) ?? 'a state is restored');
       await world.moment();
     }

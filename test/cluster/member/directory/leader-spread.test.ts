@@ -1,5 +1,5 @@
 /** Leaders are gathered, or spread while a node is busy, and then left alone. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -79,7 +79,7 @@ test('bundles of other voters go to other nodes', () => {
   assert.equal(countsOf(leads), [2, 2, 0, 0]);
 });
 
-test('any leaders come to rest, with one leader for each bundle', () => {
+test('any leaders come to rest, with one leader for each bundle', async () => {
   const shard = fc.tuple(fc.subarray(shards(1, 5), { minLength: 3, maxLength: 3 }), fc.nat(2));
   const busy = fc.subarray(shards(1, 5), { maxLength: 1 });
   const property = fc.property(fc.array(shard, { maxLength: 20 }), busy, (all, apart) => {
@@ -95,7 +95,7 @@ test('any leaders come to rest, with one leader for each bundle', () => {
       }
     }
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('a node does not hand back a bundle that its former leader still claims', () => {
@@ -117,7 +117,7 @@ test('a loop is busy after a long time at its limit, until one loop could do all
   let [nowMs, workedMs] = [0, 0];
   const loop = new LoopLoad(() => workedMs);
   const isBusyAfter = (ms: number, percent: number, othersPercent = 0): boolean => {
-    for (const endMs = nowMs + ms; nowMs < endMs; ) {
+    for (const endMs = nowMs + ms; nowMs < endMs;) {
       nowMs += 1_000;
       workedMs += 10 * percent;
       loop.sample(nowMs, othersPercent);

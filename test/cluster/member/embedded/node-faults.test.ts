@@ -27,7 +27,7 @@ function leaderOf(store: ClusterStore): number {
 }
 
 async function until(what: string, holds: () => boolean): Promise<void> {
-  for (const deadline = virtualClock.monotonicMs() + 20_000; !holds(); ) {
+  for (const deadline = virtualClock.monotonicMs() + 20_000; !holds();) {
     assert.ok(virtualClock.monotonicMs() < deadline, what);
     await pass(1);
   }

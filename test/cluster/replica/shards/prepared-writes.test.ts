@@ -1,6 +1,6 @@
 /** Short commands: whatever a leader omits, followers and readers of the log get the whole. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GroupChanges } from '../../../../src/cluster/replica/shards/group-changes.js';
@@ -113,7 +113,7 @@ const histories = fc
 
 test('a follower and a reader of the log get the commands of the leader, unchanged', async () => {
   let shortened = 0;
-  const property = fc.asyncProperty(histories, fc.nat(30), async (commands, evicted) => {
+  const property = fc.property(histories, fc.nat(30), async (commands, evicted) => {
     const entries = entriesOf(commands);
     const base = Math.min(evicted, entries.length);
     const follower = preparedOver(entries, always, base + 1);

@@ -114,7 +114,7 @@ function recordsOf(memory: Uint8Array, from: number, to: number): number[][] {
   const ring = new RingReader(memory);
   const view = new DataView(memory.buffer);
   const records: number[][] = [];
-  for (let at = from; at !== to; ) {
+  for (let at = from; at !== to;) {
     at = ring.settle(at);
     if (at === to) break;
     const { index, ballot, length, stream } = readRecordHeader(view, ring.offsetOf(at));

@@ -1,5 +1,5 @@
 /** The leaders of several shards even out the nodes, and rest. A failure prints its seed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FragmentBalance } from '../../../../src/cluster/replica/values/fragment-balance.js';
@@ -102,11 +102,11 @@ function settle(cluster: Cluster): void {
   for (let rounds = 0; round(cluster) > 0; rounds++) assert.ok(rounds < 20, 'the moves end');
 }
 
-test('moves end, and never worsen the spread over zones', () => {
-  fc.assert(fc.property(clusters(layouts(3, 7)), settle), { numRuns: 100 });
+test('moves end, and never worsen the spread over zones', async () => {
+  await fc.assert(fc.property(clusters(layouts(3, 7)), settle), { numRuns: 100 });
 });
 
-test('at rest no node is much fuller than another that could take one of its fragments', () => {
+test('at rest no node is much fuller than another that could take one of its fragments', async () => {
   const property = fc.property(clusters(fc.constantFrom('aaa', 'aaaaa')), (cluster) => {
     settle(cluster);
     const { capacities, values } = cluster;
@@ -123,7 +123,7 @@ test('at rest no node is much fuller than another that could take one of its fra
       }
     }
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
 });
 
 /** Node 1 may give a fragment of 4 to node 2. Each pair has the numbers of the two nodes. */

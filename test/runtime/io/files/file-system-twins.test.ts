@@ -111,8 +111,8 @@ class Player {
   }
 }
 
-test('both twins answer the same to any sequence of calls', () => {
-  fc.assert(
+test('both twins answer the same to any sequence of calls', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const memory = new MemoryFileSystem();
       memory.makeDirectory('/db');

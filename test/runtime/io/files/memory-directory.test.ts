@@ -114,7 +114,7 @@ test('later changes of a name never come without the earlier ones', () => {
   assert.equal(outcomes(files), ['', '/a=1', '/a=2', '/a=2 /b=1', '/b=1']);
 });
 
-test('renames and moves of any kind lose no synced file and make none twice', () => {
+test('renames and moves of any kind lose no synced file and make none twice', async () => {
   const name = fc.constantFrom('a', 'b', 'c');
   const path = fc.array(name, { minLength: 1, maxLength: 3 }).map((parts) => `/${parts.join('/')}`);
   const folder = fc.oneof(path, fc.constantFrom('/a', '/b', ''));
@@ -126,7 +126,7 @@ test('renames and moves of any kind lose no synced file and make none twice', ()
     fc.record({ kind: fc.constant('syncDirectory' as const), path }),
   );
   const seed = fc.integer();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), seed, (steps, crashSeed) => {
       const files = withDurable(['/a', null], ['/b', null], ['/a/one', 1], ['/b/two', 2]);
       for (const taken of steps) {

@@ -181,8 +181,8 @@ function perform(
   return { synced, history };
 }
 
-test('after any steps, a power cut leaves only values that each byte had since the sync', () => {
-  fc.assert(
+test('after any steps, a power cut leaves only values that each byte had since the sync', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), fc.integer(), (steps, seed) => {
       const file = new MemoryFile();
       const { history } = perform(file, steps);
@@ -198,9 +198,9 @@ test('after any steps, a power cut leaves only values that each byte had since t
   );
 });
 
-test('without write-through, drop-unsynced leaves exactly the last sync, keep-all the end', () => {
+test('without write-through, drop-unsynced leaves exactly the last sync, keep-all the end', async () => {
   const plain = step.filter((taken) => taken.kind !== 'through');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(plain, { maxLength: 12 }), (steps) => {
       const file = new MemoryFile();
       const { synced } = perform(file, steps);
@@ -213,8 +213,8 @@ test('without write-through, drop-unsynced leaves exactly the last sync, keep-al
   );
 });
 
-test('with write-through too, a sync makes everything durable that reads return', () => {
-  fc.assert(
+test('with write-through too, a sync makes everything durable that reads return', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const file = new MemoryFile();
       const { synced } = perform(file, [...steps, { kind: 'sync' }]);
@@ -224,9 +224,9 @@ test('with write-through too, a sync makes everything durable that reads return'
   );
 });
 
-test('what a write-through returned is there after any power cut', () => {
+test('what a write-through returned is there after any power cut', async () => {
   const through = { at: position, length: fc.integer({ min: 1, max: 6_000 }) };
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 8 }),
       fc.record(through),

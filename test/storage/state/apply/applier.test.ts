@@ -1,5 +1,5 @@
 /** The whole state against its model: commits, snapshots, reads at versions, pruning, crashes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { KeyRange } from '../../../../src/runtime/base/index.js';
@@ -225,7 +225,7 @@ const script = fc.array(step, { maxLength: 60 });
 
 test('the state over memory answers as the model does, through crashes at any batch', async () => {
   await fc.assert(
-    fc.asyncProperty(script, async (steps) => {
+    fc.property(script, async (steps) => {
       const stores = new MemoryStores();
       await runScript(new StateUnderTest(stores, '/state'), stores, steps);
     }),
@@ -236,7 +236,7 @@ test('the state over memory answers as the model does, through crashes at any ba
 test('the state over LevelDB answers as the model does, through reopening', async () => {
   const stores = levelStores(nodeFileSystem());
   await fc.assert(
-    fc.asyncProperty(script, async (steps) => {
+    fc.property(script, async (steps) => {
       await runScript(new StateUnderTest(stores, `${root}/s${folders++}`), null, steps);
     }),
     { numRuns: 40 },

@@ -1,5 +1,5 @@
 /** The registry: exactly the blobs that some reader can reach, whatever is written and closed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../../src/runtime/base/index.js';
@@ -28,7 +28,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 
 test('the registry has what a reader can reach, and the rest has died', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const state = new StateUnderTest(new MemoryStores(), '/state');
       await state.open();
       let blobs = 0;

@@ -1,5 +1,5 @@
 /** The order of a group is that of its keys, and of their versions within a key. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { compareBytes } from '../../../../src/runtime/base/index.js';
@@ -14,8 +14,8 @@ const keys = fc
   )
   .map(([prefix, rest]) => Uint8Array.from([...Buffer.from(prefix), ...rest]));
 
-test('sorting agrees with a stable sort by whole keys, and endOfKey finds each key once', () => {
-  fc.assert(
+test('sorting agrees with a stable sort by whole keys, and endOfKey finds each key once', async () => {
+  await fc.assert(
     fc.property(fc.array(keys, { maxLength: 300, size: 'max' }), (list) => {
       const changes = list.map((key) => ({ key, value: null }));
       const memory = new Uint8Array(commandOf(changes).length);

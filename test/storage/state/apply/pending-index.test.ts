@@ -1,5 +1,5 @@
 /** The pending index against a plain list, through growth, wrap-around and collisions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hashBytes } from '../../../../src/storage/state/apply/pending-index.js';
@@ -37,11 +37,11 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 200 },
 );
 
-test('finds what a list of the pending operations finds', () => {
+test('finds what a list of the pending operations finds', async () => {
   const keys = 10;
   const operations = 64;
   const memory = memoryOf(operations, keys);
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (script) => {
       const index = new PendingIndex(memory, 2, 64);
       let model: { key: number; offset: number; version: number }[] = [];

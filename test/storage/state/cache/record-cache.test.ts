@@ -1,5 +1,5 @@
 /** The cache of records against a map of what is newest, through growth, wrap-around and collisions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../../src/runtime/base/index.js';
@@ -36,10 +36,10 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 400, size: 'max' },
 );
 
-test('a hit is the newest value of its key', () => {
+test('a hit is the newest value of its key', async () => {
   const memory = new Uint8Array(1024);
   let hits = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.constantFrom(1 << 14, 1 << 17), (script, bytesMax) => {
       const cache = new RecordCache(bytesMax);
       const newest = new Map<number, { version: number; value: Uint8Array }>();

@@ -285,7 +285,7 @@ testAddon('addon: a scan ends at a block that cannot be read, and skips nothing'
     const scan = store.iterate({ reverse });
     const keys: (number | undefined)[] = [];
     const readAll = async (): Promise<void> => {
-      for (let read = 1; read > 0; ) {
+      for (let read = 1; read > 0;) {
         const entries = await scan.nextv(10);
         for (const [key] of entries) keys.push(key[0]);
         read = entries.length;

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../../src/index.js';
@@ -99,7 +99,7 @@ testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots
     reverse: fc.boolean(),
   });
   let answered = 0;
-  const property = fc.asyncProperty(step, async ({ from, to, count, peeks, reverse, ...one }) => {
+  const property = fc.property(step, async ({ from, to, count, peeks, reverse, ...one }) => {
     await write(store, one.before);
     const snapshot = store.snapshot();
     await write(store, one.after);

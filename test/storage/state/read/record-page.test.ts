@@ -1,5 +1,5 @@
 /** A page of records serves no byte that its checksums do not cover, and decodes as Node does. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../../src/runtime/base/index.js';
@@ -51,7 +51,7 @@ function packedOf(entries: readonly (readonly [Buffer, Buffer])[]): Buffer {
   return Buffer.from(packed.bytes);
 }
 
-test('strings equal those of each key and value alone, whatever bytes lie around them', () => {
+test('strings equal those of each key and value alone, whatever bytes lie around them', async () => {
   // Whole characters of two to four bytes, their halves, and a byte that UTF-8 never has.
   const odd = fc.constantFrom('c3a9', 'e282ac', 'f09f9880', 'c3', 'a9', 'e282', 'ff');
   const part = (maxLength: number) => {
@@ -69,7 +69,7 @@ test('strings equal those of each key and value alone, whatever bytes lie around
       expected,
     );
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test('short ASCII entries share the calls of the decoder', () => {

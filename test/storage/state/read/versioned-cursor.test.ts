@@ -1,5 +1,5 @@
 /** Cursors: seeking among current and history records. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { KeyRange } from '../../../../src/runtime/base/index.js';
@@ -49,7 +49,7 @@ test('after a seek come the keys from the target on; none for one outside the ra
   const { state, held } = await withHistory();
   assert.ok(state.live.historyRecords > 2, 'both spaces take part');
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       range,
       fc.array(fc.tuple(key, fc.integer({ min: 1, max: 4 })), { maxLength: 4 }),
       fc.constantFrom(held, 2),

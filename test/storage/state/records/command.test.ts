@@ -1,5 +1,5 @@
 /** Commands: what is written is walked again, and nothing malformed is. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -40,8 +40,8 @@ function walk(memory: Uint8Array, offset: number): Change[] {
   return found;
 }
 
-test('operations come back as they were written, over dirty memory, and padding is zero', () => {
-  fc.assert(
+test('operations come back as they were written, over dirty memory, and padding is zero', async () => {
+  await fc.assert(
     fc.property(changes, (written) => {
       const clean = commandOf(written);
       const memory = new Uint8Array(clean.length + 24).fill(0xa5);

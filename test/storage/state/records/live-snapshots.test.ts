@@ -1,13 +1,13 @@
 /** Live snapshots: what the state thread sees of what the main loop holds. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LiveSnapshots } from '../../../../src/storage/state/index.js';
 import { someVersionIn } from '../../../../src/storage/state/records/live-snapshots.js';
 import { hasCode } from '../../../fixtures/failures.js';
 
-test('another view of the memory sees the held versions, sorted and once each', () => {
-  fc.assert(
+test('another view of the memory sees the held versions, sorted and once each', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), fc.nat(6)), { maxLength: 80 }), (script) => {
       const live = new LiveSnapshots(undefined, 32);
       const seen = new LiveSnapshots(live.buffer);

@@ -1,5 +1,5 @@
 /** Stored keys keep the order of user keys and give them back. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { compareBytes } from '../../../../src/runtime/base/index.js';
@@ -22,8 +22,8 @@ const keys = fc
   .map((bytes) => Uint8Array.from(bytes));
 const versions = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
-test('stored keys are ordered as user keys are, come back, and stay below what is reserved', () => {
-  fc.assert(
+test('stored keys are ordered as user keys are, come back, and stay below what is reserved', async () => {
+  await fc.assert(
     fc.property(keys, keys, (a, b) => {
       const [storedA, storedB] = [toStoredKey(a), toStoredKey(b)];
       assert.is(Math.sign(compareBytes(storedA, storedB)), Math.sign(compareBytes(a, b)));
@@ -43,8 +43,8 @@ test('a key that does not start with FE or FF is stored as it is, without a copy
   assert.equal(toStoredKey(Uint8Array.of(0xff)), Uint8Array.of(0xfe, 0xff));
 });
 
-test('history is ordered by user key, then version, and gives the key back', () => {
-  fc.assert(
+test('history is ordered by user key, then version, and gives the key back', async () => {
+  await fc.assert(
     fc.property(keys, versions, keys, versions, (a, versionA, b, versionB) => {
       const order = compareBytes(a, b) || versionA - versionB;
       const [storedA, storedB] = [historyKey(a, versionA), historyKey(b, versionB)];
@@ -56,8 +56,8 @@ test('history is ordered by user key, then version, and gives the key back', () 
   );
 });
 
-test('a bound in the history lies directly below the history of its key', () => {
-  fc.assert(
+test('a bound in the history lies directly below the history of its key', async () => {
+  await fc.assert(
     fc.property(keys, keys, versions, (bound, key, version) => {
       const stored = historyKey(key, version);
       assert.is(compareBytes(stored, historyBound(bound)) >= 0, compareBytes(key, bound) >= 0);

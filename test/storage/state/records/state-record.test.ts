@@ -1,5 +1,5 @@
 /** Records of the state: what is encoded comes back, and every damaged byte is noticed. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../../src/runtime/base/index.js';
@@ -36,9 +36,9 @@ const meta = {
   appliedBallot: 9,
 };
 
-test('current, history, versions and meta records come back as they went in', () => {
+test('current, history, versions and meta records come back as they went in', async () => {
   const bytes = fc.uint8Array({ maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, fc.maxSafeNat(), fc.maxSafeNat(), (key, value, from, until) => {
       const current = Buffer.from(encodeCurrent(kernel, key, from, value, valueKinds.inline));
       checkCurrent(kernel, key, current);

@@ -27,7 +27,7 @@ function fakeSource() {
 
 test('a block is in the sample that follows it at once, and not in the next', () => {
   const delay = new EventLoopDelay(monitorEventLoop());
-  for (const endMs = performance.now() + 200; performance.now() < endMs; );
+  for (const endMs = performance.now() + 200; performance.now() < endMs;);
   const [first, next] = [delay.sample().maxSeconds, delay.sample().maxSeconds];
   delay.stop();
   assert.ok(first > 0.18 && next < first, `${first}, ${next}`);
@@ -69,7 +69,7 @@ test('a blocked loop shows in the real measurement', async () => {
   const source = monitorEventLoop();
   const delay = new EventLoopDelay(source);
   const measured = async (): Promise<void> => {
-    for (const { count } = source; source.count < count + 2; ) await setTimeout(1);
+    for (const { count } = source; source.count < count + 2;) await setTimeout(1);
   };
   await measured();
   const until = process.hrtime.bigint() + 60_000_000n;

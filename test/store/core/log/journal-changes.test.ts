@@ -1,5 +1,5 @@
 /** Changes from a node's log: only committed entries, from retired segments too. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { blockOf, entryKinds, logStart } from '../../../../src/protocols/consensus/entry-block.js';
@@ -122,7 +122,7 @@ const step = fc.record({
   isRewritten: fc.nat(5).map((drawn) => drawn === 0),
 });
 
-test('a reader gets the entries that stayed, from any version on', () => {
+test('a reader gets the entries that stayed, from any version on', async () => {
   const steps = fc.array(step, { minLength: 15, maxLength: 40 });
   const property = fc.property(steps, (all) => {
     const journal = new Journal(folder(), 2 ** 30);
@@ -135,7 +135,7 @@ test('a reader gets the entries that stayed, from any version on', () => {
       assert.equal(journal.keysAfter(after, journal.committed >> 1), keys.slice(after));
     }
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
 });
 
 test('the reader of a new shard skips the history from before it', () => {

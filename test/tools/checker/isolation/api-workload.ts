@@ -23,7 +23,8 @@ export async function observe(
       ...{ db, number, seat: number, protocol, random, generation },
       commit: (operations) => db.commit(operations),
       now: () => time++,
-      pause: async () => (random.chance(0.5) ? new Promise(setImmediate) : undefined),
+      pause: async () =>
+        random.chance(0.5) ? new Promise<void>((resolve) => setImmediate(resolve)) : undefined,
       record: (observation) => observations.push(observation),
     });
   const all = Array.from({ length: clients }, (_, number) => clientOf(number));

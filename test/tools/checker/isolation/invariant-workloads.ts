@@ -59,7 +59,7 @@ const oneRing: Invariant = {
   },
   look: async (tx) => {
     const visited = [0];
-    for (let at = Number(await tx.get(linkOf(0))); !visited.includes(at); ) {
+    for (let at = Number(await tx.get(linkOf(0))); !visited.includes(at);) {
       visited.push(at);
       at = Number(await tx.get(linkOf(at)));
     }

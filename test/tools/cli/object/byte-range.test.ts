@@ -44,9 +44,9 @@ test('everything else is refused', () => {
   }
 });
 
-test('a part lies within the value', () => {
+test('a part lies within the value', async () => {
   const number = fc.nat(2000);
-  fc.assert(
+  await fc.assert(
     fc.property(number, number, fc.integer({ min: 1, max: 1000 }), (first, more, length) => {
       fc.pre(first < length);
       const { start, end } = byteSpan(`${first}-${first + more}`, length);

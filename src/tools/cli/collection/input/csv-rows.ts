@@ -161,7 +161,7 @@ export class CsvRows {
     const { delimiter, isSpaced, quoting } = this.#dialect;
     const row: ScannedRow = { cells: [], quoted: [], isSpaced: true };
     let fault: string | null = null;
-    for (let start = from; ; ) {
+    for (let start = from; ;) {
       let end: number;
       if (quoting === 'double' && text[start] === '"') {
         end = afterClosingQuote(text, start);
