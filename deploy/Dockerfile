@@ -1,6 +1,6 @@
 # Build beside a tarball of `npm run release`:
 #   docker build -f deploy/Dockerfile -t themis:0.5.0 .
-ARG BASE=node:22-slim
+ARG BASE=node:26-slim
 FROM ${BASE}
 COPY themis-engine-*.tgz /tmp/themis.tgz
 RUN npm install --global --ignore-scripts /tmp/themis.tgz \

@@ -17,7 +17,7 @@ import { writeEntryFiles } from './entry-files.mjs';
 import { externalPackages, lateStringWidth } from './plugins.mjs';
 import { writeThirdParty } from './third-party.mjs';
 
-const { dependencies, version } = JSON.parse(readFileSync('package.json', 'utf8'));
+const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 
 /** It adds `db.collection`. Any other module of ours is dropped where its exports are unused. */
 const withSideEffects = resolve('src/modules/collection/method.ts');
@@ -46,7 +46,7 @@ async function bundle(input, output) {
   const result = await build({
     input,
     preserveEntrySignatures: 'strict',
-    plugins: [lateStringWidth, externalPackages(Object.keys(dependencies))],
+    plugins: [lateStringWidth, externalPackages(Object.keys(manifest.dependencies))],
     platform: 'node',
     // Only a checkout has it.
     external: ['benchmark'],
@@ -56,8 +56,6 @@ async function bundle(input, output) {
     treeshake: { moduleSideEffects: hasSideEffects },
     transform: {
       target: 'node26',
-      // The SDK warns that later versions need a newer Node.js, but users cannot replace this one.
-      define: { 'process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED': '"true"' },
     },
     output: {
       dir: folder,
@@ -104,7 +102,7 @@ for (const path of [folder, 'dist/cache']) await rm(path, { recursive: true, for
 const chunks = await bundlePrograms();
 for (const name of threads) chunks.push(...(await bundleThread(name)));
 await bundleThread('faults', { format: 'esm', entryFileNames: '[name].js' });
-writeEntryFiles(chunks, version);
+writeEntryFiles(chunks, manifest);
 copyDeclarations();
 const modules = chunks.flatMap(({ moduleIds }) => moduleIds.map((id) => relative('.', id)));
 writeThirdParty([...modules, ...(await writeConsolePage())]);

@@ -11,16 +11,29 @@ function write(path, ...lines) {
   writeFileSync(join(folder, path), `${lines.join('\n')}\n`);
 }
 
+/** npm only warns of `engines`. Bun and Deno report a version of Node.js that says little. */
+function versionCheck(engines) {
+  const major = Number(/\d+/.exec(engines.node)[0]);
+  const message = `'Themis needs Node.js ${major} or newer; upgrade from ' + process.version + '.'`;
+  return [
+    'const { node, bun, deno } = process.versions;',
+    `if (parseInt(node, 10) < ${major} && !bun && !deno) {`,
+    `  throw Object.assign(new Error(${message}), { code: 'THEMIS_CONFIG_INVALID' });`,
+    '}',
+  ];
+}
+
 /**
  * Jest, bundlers and tracers follow the plain `require`. Node.js reads the names for `import` from
  * the line that never runs.
  */
-function writeLoader({ name, exports }) {
+function writeLoader({ name, exports }, engines) {
   const code = `./${basename(name)}.code.cjs`;
   const isPool = pools.some((pool) => name === `workers/${pool}`);
   write(
     `${name}.cjs`,
     "'use strict';",
+    ...versionCheck(engines),
     `const cache = require('./${'../'.repeat(name.split('/').length - 1)}code-cache.cjs');`,
     'const isCached = cache.isUsable(module);',
     `module.exports = isCached ? cache.load(__filename.slice(0, -3) + 'code.cjs') : require('${code}');`,
@@ -76,10 +89,10 @@ function namesForTracers() {
   return `0 && [${resolved.join(', ')}, require('classic-level')];\n`;
 }
 
-export function writeEntryFiles(chunks, version) {
+export function writeEntryFiles(chunks, { engines, version }) {
   copyFileSync('scripts/code-cache.cjs', join(folder, 'code-cache.cjs'));
   for (const entry of chunks.filter(({ isEntry }) => isEntry)) {
-    writeLoader(entry);
+    writeLoader(entry, engines);
     if (entry.name in libraries) writeImportEntry(entry);
   }
   appendFileSync(join(folder, 'index.cjs'), namesForTracers());

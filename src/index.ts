@@ -53,6 +53,7 @@ export {
 export type {
   KeyOptions,
   KeyPart,
+  LevelHooks,
   LevelOperations,
   OptionalBounds,
   PutStreamOptions,

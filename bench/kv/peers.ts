@@ -22,15 +22,9 @@ export const peerNames = [
   'rocksdb-js',
 ] as const;
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-const runsRocksDb = major >= 24 || (major === 22 && minor >= 18);
-
-/** The npm packages of those peers that this Node.js can run. */
+/** The npm packages of those peers. */
 export function packagesOf(names: readonly string[]): string[] {
-  const rocksDb = runsRocksDb ? ['@harperfast/rocksdb-js'] : [];
-  const sqlite = major < 22 ? 'better-sqlite3@12' : 'better-sqlite3';
-  const packages: Record<string, string[]> = { 'rocksdb-js': rocksDb, 'better-sqlite3': [sqlite] };
-  return names.flatMap((name) => packages[name] ?? name);
+  return names.map((name) => (name === 'rocksdb-js' ? '@harperfast/rocksdb-js' : name));
 }
 
 /** Peers with other than their default settings; they run when they are named. */
@@ -48,10 +42,6 @@ export async function loadPeer(
     const known = names.join(', ');
     throw new ThemisError('THEMIS_USAGE', `No peer is called ${name}; choose among ${known}`);
   }
-  if (name === 'rocksdb-js' && !runsRocksDb) {
-    const why = `it does not run on Node.js ${process.versions.node}`;
-    return skipped(name, why, `use 22.18 or 24, where ${remedy}`);
-  }
   const file = path.join(folder, `${name}.mjs`);
   if (!fs.existsSync(file)) return skipped(name, `${file} does not exist`);
   try {
@@ -62,7 +52,6 @@ export async function loadPeer(
     if (codeOf(error) === 'ERR_MODULE_NOT_FOUND') {
       return skipped(name, 'it is not installed', remedyFor(messageOf(error), folder));
     }
-    if (error instanceof RangeError) return skipped(name, error.message, 'use a newer Node.js');
     return skipped(name, messageOf(error).split('\n', 1)[0] ?? 'it cannot be loaded');
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Suite `metering`: the job of events.ts in one process, in four that share a folder, and through
- * three nodes. SQLite runs beside each, with and without a batcher. Each measurement has a new store.
+ * three nodes. SQLite runs beside each, with and without a batcher. Each run has a new store.
  */
 import { assert, messageOf, must } from '../../src/runtime/base/index.js';
 import { pidsOf, startThemis } from '../cluster/index.js';

@@ -5,11 +5,6 @@ import { groupCommit } from './group-commit.mjs';
 
 export const version = createRequire(import.meta.url)('better-sqlite3/package.json').version;
 
-// Its addon would crash the process.
-if (Number.parseInt(version, 10) >= 13 && Number.parseInt(process.versions.node, 10) < 22) {
-  throw new RangeError(`its version ${version} needs Node.js 22 or newer`);
-}
-
 const same = (value) => value;
 const encodings = {
   buffer: { type: 'BLOB', encode: same, decode: same },

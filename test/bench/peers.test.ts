@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadPeer, packagesOf, peerNames } from '../../bench/kv/index.js';
+import { loadPeer, peerNames } from '../../bench/kv/index.js';
 import { isThemisError } from '../../src/runtime/base/index.js';
 import { packageFolder } from '../../src/runtime/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -45,14 +45,6 @@ test('where Themis is installed, a missing peer is a package of the project', as
     loaded.kind === 'skipped' ? loaded.reason : '',
     /npm install no-such-package-at-all/,
   );
-});
-
-test('rocksdb-js is skipped by name under Node.js 20, and not recommended there', async () => {
-  const isOld = process.versions.node.startsWith('20.');
-  const loaded = await loadPeer('rocksdb-js', folder);
-  const reason = loaded.kind === 'skipped' ? loaded.reason : '';
-  assert.match(reason, isOld ? /^rocksdb-js skipped: .* Node.js 20/ : /^rocksdb-js skipped/);
-  assert.not(packagesOf(['rocksdb-js']).includes(isOld ? '@harperfast/rocksdb-js' : 'rocksdb-js'));
 });
 
 test('an unknown name is refused as usage and the known ones are listed', async () => {

@@ -9,3 +9,15 @@ const db = await openMemory();
 vitest.afterAll(() => db.close());
 keyvTestSuite(vitest, Keyv, () => new KeyvThemis(db));
 keyvIteratorTests(vitest, Keyv, () => new KeyvThemis(db));
+
+vitest.test('of two Keyvs on one adapter, the first is refused', async () => {
+  const store = new KeyvThemis(db, { name: 'shared' });
+  const [first, second] = ['prices', 'tokens'].map((namespace) =>
+    new Keyv({ store, namespace, throwOnErrors: true }).on('error', () => undefined),
+  );
+  await second.set('ada', 'token');
+  const refusal = { code: 'THEMIS_CONFIG_INVALID' };
+  await vitest.expect(first.get('tea')).rejects.toMatchObject(refusal);
+  await vitest.expect(first.clear()).rejects.toMatchObject(refusal);
+  vitest.expect(await second.get('ada')).toBe('token');
+});

@@ -35,7 +35,7 @@ export function blocksOf(text: string, ...languages: readonly string[]): string[
     .map(([, , code = '']) => code);
 }
 
-/** A block in TypeScript or JavaScript, as Node.js 20 runs it. */
+/** A block in TypeScript or JavaScript, as plain JavaScript. */
 export function runnable(block: string): string {
   return transformSync(block, { loader: 'ts' }).code.replace(/\.mts"/g, '.mjs"');
 }

@@ -10,17 +10,17 @@ function promise(expects: string) {
 
 export const callbackBugs: readonly PlantedBug[] = [
   {
-    name: 'callback: a run without a context loses its calls at the first other await',
+    name: 'callback: a run loses its calls at the first other await',
     file: scopes,
-    find: 'runsAway > 0 || ',
-    replace: '',
+    find: 'awaiting.nearest()',
+    replace: 'null',
     ...promise('beside tx: a write is refused in each of a crowd'),
   },
   {
     name: 'callback: a request that it awaits counts as its own',
     file: scopes,
-    find: 'scope !== inherited',
-    replace: 'false',
+    find: 'inherited = callbackContext.getStore()',
+    replace: 'inherited = awaiting.nearest() ?? undefined',
     ...promise('beside tx: a request that the callback awaits'),
   },
   {

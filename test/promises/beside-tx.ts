@@ -2,10 +2,9 @@
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { openMemory, type Themis, type Transaction, typed } from '../../src/index.js';
+import { type Themis, type Transaction, typed } from '../../src/index.js';
 import { openQueue } from '../../src/modules/queue/index.js';
 import { steady } from './forms.js';
-import { contextsAtOnce } from './internals.js';
 import {
   all,
   asAnother,
@@ -75,16 +74,6 @@ const reads: Record<string, (db: Themis, key: string) => Promise<unknown>> = {
   },
 };
 
-/** The callbacks that it returns have one source, and so one ration of async contexts. */
-function busy<T>(work: (tx: Transaction) => Promise<T> | T) {
-  return (ofBusyCallback: Transaction) => work(ofBusyCallback);
-}
-
-async function useUpContexts(): Promise<void> {
-  await using db = await openMemory();
-  await all(times(contextsAtOnce, () => db.transaction(busy(() => undefined))));
-}
-
 /** Each of several callbacks appends to what `read` gives it. */
 async function losesNoAppend(
   db: Themis,
@@ -93,9 +82,7 @@ async function losesNoAppend(
   read: (tx: Transaction) => Promise<unknown>,
 ): Promise<void> {
   await db.put(key, '+');
-  await all(
-    times(count, () => db.transaction(busy(async (tx) => tx.put(key, `${await read(tx)}+`)))),
-  );
+  await all(times(count, () => db.transaction(async (tx) => tx.put(key, `${await read(tx)}+`))));
   assert.is(await db.get(key), '+'.repeat(count + 1));
 }
 
@@ -138,8 +125,7 @@ export const besideTx: Topic = {
 
   'a write is refused in each of a crowd of callbacks': async ({ db, keys: [a, b] }) => {
     for (const [name, way] of Object.entries(ways)) {
-      await useUpContexts();
-      const slip = () => outcome(db.transaction(busy((tx) => way(() => db.put(a, 'v'), tx, b))));
+      const slip = () => outcome(db.transaction((tx) => way(() => db.put(a, 'v'), tx, b)));
       assert.equal([name, new Set(await all(times(crowd, slip)))], [name, new Set([nested])]);
     }
     assert.is(await db.get(a), undefined);
@@ -157,7 +143,6 @@ export const besideTx: Topic = {
     async ({ db, prefix, keys: [, b] }) => {
       for (const [name, way] of Object.entries(ways)) {
         const key = prefix + name;
-        await useUpContexts();
         await losesNoAppend(db, key, crowd, (tx) => way(() => db.get(key), tx, b));
       }
     },
@@ -299,8 +284,7 @@ export const besideTx: Topic = {
       if (++waiting === crowd) entered.open();
       await rest.opened;
     };
-    await useUpContexts();
-    const running = all(times(crowd, () => db.transaction(busy(wait))));
+    const running = all(times(crowd, () => db.transaction(wait)));
     await entered.opened;
     await all<unknown>([db.put(a, 'v'), db.update(b, () => 'v')]).finally(rest.open);
     await running;

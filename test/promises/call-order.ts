@@ -1,7 +1,7 @@
 /** docs/reference/TRANSACTIONS.md: calls on `tx` that are not awaited one by one. */
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { Transaction } from '../../src/index.js';
+import type { SublevelOf, Transaction } from '../../src/index.js';
 import { all, hourMs, outcome, put, refused, type Topic, times, wrong } from './trial.js';
 
 const append = (value = '') => `${value}+`;
@@ -72,7 +72,7 @@ export const callOrder: Topic = {
     const { db, prefix } = trial;
     const older = db.sublevel([prefix, 'in']);
     await older.open();
-    const levels = [
+    const levels: (() => SublevelOf<unknown, string, string>)[] = [
       () => db.sublevel([prefix, 'in']),
       () => db.sublevel(prefix).sublevel('in'),
       () => db.sublevel([prefix, 'in'], { ttlMs: hourMs }).on('write', () => undefined),

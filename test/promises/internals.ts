@@ -4,7 +4,6 @@ import { setTimeout } from 'node:timers/promises';
 import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
 import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.js';
-import { limits } from '../../src/runtime/config/index.js';
 import { LiveSnapshots } from '../../src/storage/state/index.js';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
@@ -63,6 +62,3 @@ export async function ownWritesPassed(work: () => Promise<unknown>): Promise<num
   await work().finally(() => Object.assign(OwnCursor.prototype, { next }));
   return steps;
 }
-
-/** Before Node.js 24, a callback has no async context after so many runs. */
-export const { contextsAtOnce } = limits;

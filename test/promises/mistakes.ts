@@ -2,6 +2,8 @@
  * "Options of calls" and "Encodings" of docs/reference/OPTIONS.md: an ordinary mistake loses
  * nothing.
  */
+
+import { Blob } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import * as assert from 'uvu/assert';

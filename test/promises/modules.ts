@@ -464,12 +464,8 @@ export const adapters: Topic = {
     first.namespace = 'prices';
     await first.set('tea', 3);
     assert.is(await first.get('tea'), 3);
-    const second = new Keyv({ store, namespace: 'tokens', throwOnErrors: true });
-    for (const keyv of [first, second]) keyv.on('error', () => undefined);
-    await second.set('ada', 'token');
-    await refused('THEMIS_CONFIG_INVALID', () => first.get('tea'));
-    await refused('THEMIS_CONFIG_INVALID', () => first.clear());
-    assert.is(await second.get('ada'), 'token');
+    await refused('THEMIS_CONFIG_INVALID', async () => new Keyv({ store, namespace: 'tokens' }));
+    assert.is(await first.get('tea'), 3);
   },
 
   "Keyv's namespaces share no key": async ({ db, prefix }) => {

@@ -29,18 +29,10 @@ function conda(packages: string, programs: string): Need {
 /** native/windows/wine.mjs runs the Node.js in this folder. */
 const windowsPrefix = 'build/windows/node';
 
-/** The newest long-term release of Node.js; a new one begins each October. */
-export const newestMajor = 26;
 const npmPrefix = 'build/npm';
-export const newestNode = join(repository, npmPrefix, 'node_modules', '.bin', 'node');
 export const deno = join(repository, npmPrefix, 'node_modules', '.bin', 'deno');
 
 export const needs = {
-  newestNode: {
-    from: 'npm',
-    packages: `node@${newestMajor}`,
-    probe: `${npmPrefix}/node_modules/.bin/node --version | grep '^v${newestMajor}'`,
-  },
   deno: {
     from: 'npm',
     packages: 'deno@2.9',
@@ -76,7 +68,7 @@ export const needs = {
   },
   windowsNode: {
     from: 'conda-forge, win-64',
-    packages: 'nodejs=20',
+    packages: 'nodejs=26',
     probe: `test -f ${windowsPrefix}/node.exe`,
   },
   actionlint: conda('actionlint', 'actionlint'),

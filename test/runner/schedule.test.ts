@@ -9,7 +9,6 @@ import { recordCosts, withCosts } from './costs.js';
 import { noCounts } from './counts.js';
 import { findTestFiles, quickFiles, testRoot } from './discover.js';
 import { repository } from './execute.js';
-import { newestNode } from './needs.js';
 import type { Part, PartResult } from './part.js';
 import { Passes } from './passes.js';
 import { failUnfinished, longestFirst, runParts } from './schedule.js';
@@ -54,18 +53,16 @@ test('without a deadline, every part of every suite runs once', async () => {
   assert.is(results.length, all.length);
 });
 
-test('test:all runs every test file once, and those of npm test also on the newest Node.js', () => {
+test('test:all runs every test file once', () => {
   const commands = daily.flatMap(({ parts }) => parts).map(({ command }) => command);
-  const files = findTestFiles(testRoot);
-  const quick = files.filter(({ suite }) => suite === 'quick');
-  for (const [node, expected] of [
-    [process.execPath, files],
-    [newestNode, quick],
-  ] as const) {
-    const words = commands.filter(([program]) => program === node).flat();
-    const paths = expected.map(({ path }) => path);
-    assert.equal(words.filter((word) => word.endsWith('.test.js')).sort(), paths.sort());
-  }
+  const paths = findTestFiles(testRoot).map(({ path }) => path);
+  assert.equal(
+    commands
+      .flat()
+      .filter((word) => word.endsWith('.test.js'))
+      .sort(),
+    paths.sort(),
+  );
 });
 
 test('CI runs every test file that is not marked as long, in under 45 minutes', async () => {

@@ -10,7 +10,7 @@ import type { Profile } from '../simulation/swarm.js';
 import { withCosts } from './costs.js';
 import { findTestFiles, partsOf, type TestFile, testRoot } from './discover.js';
 import { repository } from './execute.js';
-import { type Need, needs, newestNode } from './needs.js';
+import { type Need, needs } from './needs.js';
 import type { Part } from './part.js';
 
 export interface Suite {
@@ -239,25 +239,14 @@ function single(
   return { name, parts: [script(name, seconds, command, traits)], ...wanted };
 }
 
-/** The same parts in another Node.js. Their child processes inherit it by `process.execPath`. */
-function onNewestNode({ parts }: Suite): Suite {
-  const name = 'newest-node';
-  const moved = withCosts(parts).map((part) => {
-    return { ...part, name: `${name}/${part.name}`, command: part.command.with(0, newestNode) };
-  });
-  return { name, parts: moved, needs: [needs.newestNode], isLong: true };
-}
-
 /** The suites of `npm run test:all`. */
 export function dailySuites(): Suite[] {
   const files = findTestFiles(testRoot);
   const ofFiles = (name: TestFile['suite'], uses: readonly Need[]): Suite => {
     return { name, parts: partsOf(files.filter(({ suite }) => suite === name)), uses };
   };
-  const quick = ofFiles('quick', []);
   return [
-    quick,
-    onNewestNode(quick),
+    ofFiles('quick', []),
     ofFiles('files', [...needsOfCi, needs.actionlint, needs.helm, needs.zig]),
     ofFiles('real-time', [...needsOfCi, needs.deno]),
     { ...ofFiles('long', needsOfCi), isLong: true },

@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { testRoot } from './discover.js';
 import { repository } from './execute.js';
-import { describeNeed, isMet, needs, newestMajor } from './needs.js';
+import { describeNeed, isMet, needs } from './needs.js';
 
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
 const paths = readdirSync(join(repository, '.github/workflows')).map((name) => {
@@ -68,14 +68,15 @@ test('every job has a time limit, and requires the addon', () => {
   );
 });
 
-test('tests and tarball run on macOS and Windows, with each long-term release of Node.js', () => {
-  const oldest = Number(/\d+/.exec(engines.node)?.[0]);
-  const majors = Array.from({ length: (newestMajor - oldest) / 2 + 1 }, (_, at) => oldest + 2 * at);
+test('tests and tarball run on macOS and Windows, with the Node.js of the package', () => {
+  assert.equal(
+    new Set(valuesOf('node-version').map((major) => `>=${major}`)),
+    new Set([engines.node]),
+  );
   for (const name of ['test', 'tarball']) {
     const job = new RegExp(`^  ${name}:\\n(?:    .*\\n)+`, 'm').exec(
       read('.github/workflows/ci.yml'),
     );
-    assert.equal(valuesOf('node', [job?.[0] ?? '']), [`[${majors.join(', ')}]`], name);
     assert.match(valuesOf('os', [job?.[0] ?? '']).join(), /macos-.*windows-/, name);
   }
 });

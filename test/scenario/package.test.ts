@@ -92,6 +92,12 @@ test('works from CommonJS, also where that cannot load ES modules', () => {
   assert.equal(runScript('use.cjs', text, '--no-experimental-require-module'), printed);
 });
 
+test('an older Node.js is refused by name', () => {
+  const text = `Object.defineProperty(process.versions, 'node', { value: '24.1.0' });
+    try { require('themis-engine'); } catch (error) { console.log(error.code, error.message); }`;
+  assert.match(runScript('old.cjs', text).join(), /^THEMIS_CONFIG_INVALID .* needs Node.js 26 /);
+});
+
 test('the example of the README runs', () => {
   const [, example = ''] = readFileSync(join(installed, 'README.md'), 'utf8').split('```ts\n');
   const { code } = transformSync(example.slice(0, example.indexOf('```')), { loader: 'ts' });

@@ -45,11 +45,6 @@ const bans: readonly Ban[] = [
     holds: inProduct,
   },
   {
-    pattern: /\brmSync\b/g,
-    say: '`rmSync`, which may delete nothing on Windows; use removeTree',
-    holds: inProduct,
-  },
-  {
     pattern: /(?<!await )\bfc\.assert\(/g,
     say: 'a property that is not awaited, and so cannot fail',
   },

@@ -14,13 +14,7 @@ import {
 import { CallAttempt, Deadline, type PeerCalls } from '../../network/resilience/index.js';
 import type { KnownCluster } from '../../network/rpc/index.js';
 import { isPresent } from '../../protocols/metadata/index.js';
-import {
-  groupBy,
-  hostPortOf,
-  isLoopback,
-  isThemisError,
-  ThemisError,
-} from '../../runtime/base/index.js';
+import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type BalancerName, limits } from '../../runtime/config/index.js';
 import { type Runtime, within } from '../../runtime/io/index.js';
 
@@ -222,7 +216,7 @@ export class NodeFinder {
 
 /** `ids`: the cluster of each address. Throws THEMIS_CLUSTER_FOREIGN. */
 export function requireOneCluster(ids: ReadonlyMap<string, string>): void {
-  const byId = groupBy([...ids.keys()], (address) => ids.get(address));
+  const byId = Map.groupBy([...ids.keys()], (address) => ids.get(address));
   if (byId.size < 2) return;
   const parts = [...byId].map(([id, addresses]) => `${addresses.join(', ')} to ${id}`);
   const message =

@@ -26,18 +26,11 @@ export interface PendingCall {
   state: 'waiting' | 'running' | 'ended';
 }
 
-/** Enabled only while a `change` runs: before Node.js 24 it slows every promise of the process. */
 const changing = new AsyncLocalStorage<PendingCall>();
-let changes = 0;
 
 /** Runs the `change` of an update, and attributes its calls to that update. */
 export async function runChange<T>(update: PendingCall, change: () => Promise<T> | T): Promise<T> {
-  changes++;
-  try {
-    return await changing.run(update, change);
-  } finally {
-    if (--changes === 0) changing.disable();
-  }
+  return changing.run(update, change);
 }
 
 /**

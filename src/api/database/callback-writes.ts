@@ -83,7 +83,7 @@ export class CallbackWrites implements RunWrites {
   #fencesRead = 0;
   readonly #attempt: Attempt;
   readonly #clock: Clock;
-  readonly beganMs: number;
+  readonly #beganMs: number;
   readonly #arbitration: LeaseArbitration;
   #writeEvents: WriteEvents | null = null;
   #clearEvents: (readonly [AnyLevel, object])[] | null = null;
@@ -105,7 +105,7 @@ export class CallbackWrites implements RunWrites {
   constructor(attempt: Attempt, clock: Clock, arbitration: LeaseArbitration) {
     this.#attempt = attempt;
     this.#clock = clock;
-    this.beganMs = clock.wallMs();
+    this.#beganMs = clock.wallMs();
     this.#arbitration = arbitration;
   }
 
@@ -387,7 +387,7 @@ export class CallbackWrites implements RunWrites {
     const { key } = operation;
     this.#expired?.delete(nameOf(key));
     const expiresMs = operation.type === 'put' ? operation.expiresMs : undefined;
-    if (expiresMs === undefined || expiresMs > this.beganMs) return operation;
+    if (expiresMs === undefined || expiresMs > this.#beganMs) return operation;
     if (expiresMs === this.#attempt.expiryOf(key)) return operation;
     this.#expired ??= new Map();
     this.#expired.set(nameOf(key), copyOf(operation));

@@ -41,7 +41,7 @@ import {
 } from '../level/index.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
-import { type CallbackRun, soleUpdate, Transaction, wrappedCallback } from './transaction.js';
+import { type CallbackRun, soleUpdate, Transaction } from './transaction.js';
 import { type SoleUpdate, UpdateGroups, updatedKey } from './update-groups.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
@@ -255,10 +255,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     const scope = new CallbackScope(transactions, attempt, writes, this.#outer);
     this.#runs++;
     this.#latest = { scope, writes, isolation: this.#isolation };
-    // Only a context shows whether the callback itself causes its conflicts.
-    const needsContext = this.#spoiledRuns > 0 || this.#runs > limits.optimisticAttemptsMax;
-    const { callback } = this.#call;
-    scope.begin(Reflect.get(callback, wrappedCallback) ?? callback, writes.beganMs, needsContext);
+    scope.begin();
     this.#call.records?.begin(scope);
     return this.#latest;
   }

@@ -67,7 +67,7 @@ import {
   type SpanArguments,
 } from './range-methods.js';
 import { timeWritesOf } from './sublevel-lifetimes.js';
-import { type Transaction, updating, wrappedCallback } from './transaction.js';
+import { type Transaction, updating } from './transaction.js';
 import type { Watch } from './watch.js';
 
 /** Methods of sublevels beyond abstract-level's; `Themis` documents them. */
@@ -172,6 +172,7 @@ export class ThemisSublevel<Parent, K, V>
   extends AbstractSublevel<Parent, Uint8Array, K, V>
   implements SublevelMethods<K, V>
 {
+  declare hooks: LevelHooks<this>;
   static {
     guardCalls(ThemisSublevel.prototype);
   }
@@ -282,7 +283,6 @@ export class ThemisSublevel<Parent, K, V>
     options?: TransactionOptions,
   ): Promise<T> {
     const here = (tx: Pick<Transaction, 'in'>) => callback(tx.in(this));
-    here[wrappedCallback] = callback;
     // The database refuses a callback that is no function.
     return this.#root.transaction(typeof callback === 'function' ? here : callback, options);
   }

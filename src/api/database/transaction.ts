@@ -66,8 +66,6 @@ export const readExpiry = Symbol('readExpiry');
 export const deleteStored = Symbol('deleteStored');
 export const changedValue = Symbol('changedValue');
 export const soleUpdate = Symbol('soleUpdate');
-/** Key of the application's function in a callback that wraps it. */
-export const wrappedCallback = Symbol('wrappedCallback');
 
 /** A collection, a queue, or a layer of your own that `tx.in` can reach. */
 export interface Transactional<View> {
@@ -532,6 +530,5 @@ export function updating<K, V, T extends V | undefined>(
   const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>, run = change): Promise<T> =>
     tx.in(level)[soleUpdate](kept, run, options);
   update[soleUpdate] = { level, key: kept, change, options, apply: update };
-  update[wrappedCallback] = typeof change === 'function' ? change : undefined;
   return update;
 }

@@ -7,11 +7,10 @@
  *
  * Neither of the last two is proof: a callback may await the promise of another request, and a
  * shared queue may run the job of another request in its context. So a call is the callback's *own*
- * if it is inherited, and also current or awaited. For a run that has got no context
- * (rationed-context.ts), current or awaited is enough.
+ * if it is inherited, and also current or awaited.
  */
 
-import type { AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, type AsyncResource } from 'node:async_hooks';
 import {
   type Attempt,
   endedError,
@@ -22,7 +21,6 @@ import {
 import { harmless, type KeyRange, must, Waiters } from '../../runtime/base/index.js';
 import { atEndOfTick } from '../../runtime/io/index.js';
 import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
-import { type Ration, RationedContext, refill, unlimited } from './rationed-context.js';
 
 const tick = Promise.resolve();
 const ignore = (): void => undefined;
@@ -34,11 +32,9 @@ const passingOn = {
   },
 };
 
-const callbackContext = new RationedContext<CallbackScope>();
+const callbackContext = new AsyncLocalStorage<CallbackScope>();
 const awaiting = new AwaitingOwners<CallbackScope>();
 let current: CallbackScope | null = null;
-/** Runs without a context that wait for something other than `tx`. Only these cost others a trace. */
-let runsAway = 0;
 
 const leave = (): void => {
   current = null;
@@ -69,24 +65,21 @@ function settleReadyCalls(): void {
 
 /** The innermost scope, of any store, whose own call is running. */
 export function ownScope(): CallbackScope | null {
-  const inherited = callbackContext.value;
-  const mayBeAwaited = runsAway > 0 || inherited?.attempt.isOpen === true;
-  const scope = current ?? (mayBeAwaited ? awaiting.nearest() : null);
-  return scope?.hasContext === true && scope !== inherited ? null : scope;
+  const inherited = callbackContext.getStore();
+  if (inherited === undefined) return null;
+  const scope = current ?? (inherited.attempt.isOpen ? awaiting.nearest() : null);
+  return scope === inherited ? scope : null;
 }
 
 /** The open scope of this store whose context the running code has. */
 export function inheritedScope(transactions: Transactions): CallbackScope | null {
-  const scope = callbackContext.value?.ofStore(transactions) ?? null;
-  // This callback makes calls that only a context shows.
-  if (scope?.ration) refill(scope.ration);
-  return scope;
+  return callbackContext.getStore()?.ofStore(transactions) ?? null;
 }
 
 /** Runs a part of a callback in the async context of another caller, and still in its scope. */
 export function inContextOf<T>(caller: AsyncResource, work: () => T): T {
-  const scope = callbackContext.value;
-  return caller.runInAsyncScope(scope ? () => callbackContext.run(scope, work, undefined) : work);
+  const scope = callbackContext.getStore();
+  return caller.runInAsyncScope(scope ? () => callbackContext.run(scope, work) : work);
 }
 
 /** The writes of a run, as the calls beside `tx` use them. */
@@ -108,15 +101,13 @@ interface ClosableIterator {
 
 /**
  * Invariants: a scope is current only while its callback, or a continuation of its calls, runs. It
- * has a frame from `begin` to `end`, and counts in `runsAway` exactly while `#isAway`.
+ * has a frame from `begin` to `end`.
  */
 export class CallbackScope {
   readonly transactions: Transactions;
   readonly attempt: Attempt;
   readonly writes: RunWrites;
   readonly outer: CallbackScope | null;
-  /** Null for a run without a context. */
-  ration: Ration | null = null;
   /** The last error that a method of `tx` gave to the callback. */
   failure: unknown = null;
   /** The keys that inherited calls have written; null for none. */
@@ -124,14 +115,14 @@ export class CallbackScope {
   /** The iterators that nobody has closed. Null until the first, which most runs never have. */
   #iterators: Set<ClosableIterator> | null = null;
   #frame: OwnFrame<CallbackScope> | null = null;
-  /** The callback and the functions of its updates, while they wait; and the calls of `tx`. */
+  /** The callback and the functions of its updates, while they wait. */
   #waitingFunctions = 0;
+  /** The calls of `tx` that have not continued their callers yet. */
   #pendingCalls = 0;
   /** The last calls of `tx`, as far as they were writes that ended at once. */
   #lastWrites = 0;
   /** A call began beside a pending read, so code may be running that the callback does not await. */
   #hasBranched = false;
-  #isAway = false;
   #onNoCalls: Waiters | null = null;
 
   constructor(
@@ -144,10 +135,6 @@ export class CallbackScope {
     this.attempt = attempt;
     this.writes = writes;
     this.outer = outer;
-  }
-
-  get hasContext(): boolean {
-    return this.ration !== null;
   }
 
   /** This scope or one around it, if it is open and of this store. */
@@ -173,11 +160,8 @@ export class CallbackScope {
     return this.#pendingCalls > this.#lastWrites;
   }
 
-  /** `callback` is the application's function. */
-  begin(callback: object, nowMs: number, needsContext: boolean): void {
+  begin(): void {
     this.#frame = awaiting.take(this);
-    this.ration = callbackContext.takeFrom(callback, nowMs) ?? (needsContext ? unlimited : null);
-    if (this.hasContext) callbackContext.enter();
   }
 
   /** Calls the callback between `begin` and `end`, and resolves with the receiver's result. */
@@ -190,10 +174,8 @@ export class CallbackScope {
     const before = current;
     current = this;
     try {
-      const outcome = this.hasContext
-        ? callbackContext.run(this, callback, argument)
-        : callback(argument);
-      this.#count(1, 0);
+      const outcome = callbackContext.run(this, callback, argument);
+      this.#waitingFunctions++;
       return frame.await(outcome, this, receiver) as Promise<Awaited<R>>;
     } finally {
       current = before;
@@ -212,7 +194,7 @@ export class CallbackScope {
 
   /** For its frame: one of those functions has ended. */
   settled(): void {
-    this.#count(-1, 0);
+    this.#waitingFunctions--;
   }
 
   /** Idempotent. Work that the callback has left running is no part of it. */
@@ -220,8 +202,6 @@ export class CallbackScope {
     if (this.#frame === null) return;
     awaiting.release(this.#frame, this.#waitingFunctions > 0);
     this.#frame = null;
-    this.#count(0, 0);
-    if (this.hasContext) callbackContext.leave();
     this.#closeIterators();
   }
 
@@ -280,7 +260,7 @@ export class CallbackScope {
 
   #beginCall(call: 'read' | 'write'): void {
     this.#hasBranched ||= this.#isReading;
-    this.#count(0, 1);
+    this.#pendingCalls++;
     this.#lastWrites = call === 'write' ? this.#lastWrites + 1 : 0;
   }
 
@@ -289,18 +269,8 @@ export class CallbackScope {
     readyCalls.push({ enter: this.#enter, settle, result });
   }
 
-  #count(functions: number, calls: number): void {
-    this.#waitingFunctions += functions;
-    this.#pendingCalls += calls;
-    const isUnseen = this.#frame !== null && !this.hasContext;
-    const isAway = isUnseen && this.#waitingFunctions > this.#pendingCalls;
-    if (isAway !== this.#isAway) runsAway += isAway ? 1 : -1;
-    this.#isAway = isAway;
-  }
-
   readonly #enter = (): void => {
-    this.#count(0, -1);
-    if (this.#pendingCalls === 0) this.#onNoCalls?.wake();
+    if (--this.#pendingCalls === 0) this.#onNoCalls?.wake();
     current = this;
   };
 }

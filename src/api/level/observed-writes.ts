@@ -1,18 +1,13 @@
 /** Tells a saga that the function of a step writes through the database. */
-import { RationedContext } from './rationed-context.js';
+import { AsyncLocalStorage } from 'node:async_hooks';
 
-const observer = new RationedContext<() => void>();
+const observer = new AsyncLocalStorage<() => void>();
 
-/** Calls `onWrite` at the start of each write in the async context of `call`, until that settles. */
+/** Calls `onWrite` at the start of each write in the async context of `call`. */
 export async function observeWrites<T>(onWrite: () => void, call: () => Promise<T>): Promise<T> {
-  observer.enter();
-  try {
-    return await observer.run(onWrite, call, undefined);
-  } finally {
-    observer.leave();
-  }
+  return observer.run(onWrite, call);
 }
 
 export function noteObservedWrite(): void {
-  observer.value?.();
+  observer.getStore()?.();
 }

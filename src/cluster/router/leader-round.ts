@@ -11,7 +11,6 @@
 import type { TrackedPoint } from '../../protocols/transaction/index.js';
 import {
   closingError,
-  groupBy,
   harmless,
   must,
   probe,
@@ -78,7 +77,7 @@ export async function askLeaders<Answer extends RangeLeaders>(
     const leader = must(leaders[at], 'a service has its leader');
     return { leader, service, check: scans.witnessed.check(leader, service, carried) };
   });
-  const byNode = groupBy(all, ({ service }) => service.node);
+  const byNode = Map.groupBy(all, ({ service }) => service.node);
   const calls = Array.from(byNode, ([node, shards]) => {
     return callNode(round, shards, must(carried.get(node), 'a call has its question'));
   });

@@ -14,7 +14,7 @@ import {
   type Reads,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { codeOf, Deferred, groupBy, must, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, Deferred, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Clock, type Timers, within } from '../../runtime/io/index.js';
 import {
@@ -99,7 +99,7 @@ export class MergedCommands {
     if (this.#turnsLeft === 0) return null;
     this.#turnsLeft--;
     const counters = group.flatMap(({ steps }) => steps.filter(isAddition));
-    const byShard = groupBy(counters, ({ key }) => this.#deps.shardOf(key));
+    const byShard = Map.groupBy(counters, ({ key }) => this.#deps.shardOf(key));
     const shard = Math.min(...byShard.keys());
     const names = new Set(byShard.get(shard)?.map(({ key }) => nameOf(key)));
     return { shard, keys: { keys: [...names], spans: [] } };

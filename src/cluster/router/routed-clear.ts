@@ -6,7 +6,7 @@
  * when the earlier writes have an outcome, and later writes of the range wait for it.
  */
 
-import { groupBy, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { asInternal, type StoreCursor } from '../../storage/state/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -48,7 +48,7 @@ export async function clearScanned(
       if (!hasBegun) shards.marked();
       if (keys.length === 0) return;
       left -= keys.length;
-      const byShard = groupBy(keys, shards.shardOf);
+      const byShard = Map.groupBy(keys, shards.shardOf);
       const cleared = Array.from(byShard, ([shard, own]) => clearAt(shards, marks, shard, own));
       await Promise.all(cleared).catch(throwUnfinished);
     }

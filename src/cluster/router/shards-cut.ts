@@ -3,7 +3,7 @@
  */
 
 import type { KeyShards } from '../../protocols/metadata/index.js';
-import { groupBy, type KeyRange, must } from '../../runtime/base/index.js';
+import { type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { inSlices, type SlicePace } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
@@ -101,7 +101,7 @@ async function readGrouped(
   read: ReadShard,
 ): Promise<(Buffer | undefined)[]> {
   const values: (Buffer | undefined)[] = new Array(keys.length).fill(undefined);
-  const byShard = groupBy(keys.keys(), shardAt);
+  const byShard = Map.groupBy(keys.keys(), shardAt);
   const reads = Array.from(byShard, async ([shard, indexes]) => {
     const wanted = indexes.map((at) => keys[at] as Uint8Array);
     const found = await read(shard, wanted);

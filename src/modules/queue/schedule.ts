@@ -49,14 +49,6 @@ export function firstDueMs(schedule: Schedule, nowMs: number): number {
 export function nextDueMs(schedule: Schedule, afterMs: number): number | null {
   if (!('cron' in schedule)) return firstDueMs(schedule, afterMs) + schedule.everyMs;
   const timezone = schedule.timeZone ?? 'UTC';
-  // Node.js 20 knows no offset as a zone, though a later one may have stored it.
-  const [, sign, hours, minutes = 0] =
-    /^([+-])([01]\d|2[0-3])(?::?([0-5]\d))?$/.exec(timezone) ?? [];
-  if (sign !== undefined) {
-    const offsetMs = (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
-    const localMs = nextDueMs({ cron: schedule.cron }, afterMs + offsetMs);
-    return localMs === null ? null : localMs - offsetMs;
-  }
   const cron = new Cron(schedule.cron, { timezone, fixedTimeRule: 'no-wildcard' });
   // In the hour that a clock repeats, croner may answer with the first of the two times.
   for (let fromMs = afterMs; ; fromMs += 60_000) {

@@ -9,7 +9,7 @@
  * per zone. A move between nodes keeps that sum, and lowers the sum of the squares of the nodes'
  * loads.
  */
-import { groupBy, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Topology } from './cluster-directory.js';
 import { SlotMap } from './slot-map.js';
@@ -131,7 +131,7 @@ class Placement {
     this.#replicas = replicasWantedIn(topology);
     this.#nodes = new Map(nodes.map((node) => [node.node, node]));
     this.#active = nodes.filter(({ state }) => state === 'ACTIVE');
-    const zones = groupBy(this.#active, ({ zone }) => zone);
+    const zones = Map.groupBy(this.#active, ({ zone }) => zone);
     this.#zoneSizes = [...zones.values()].map(({ length }) => length);
     for (const { members } of shards) this.#count(members);
   }

@@ -7,7 +7,7 @@
  * call fails, so the callback never sees two versions; an ended attempt has no open cursor.
  */
 
-import { assert, groupBy, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
@@ -272,7 +272,7 @@ export abstract class AttemptShell implements Attempt {
     shards: { shardOf(key: Uint8Array): number },
   ): Map<number, Reads> {
     const names = [...this.writes.names(), ...this.committed.map(({ key }) => nameOf(key))];
-    const written = groupBy(names, (name) => shards.shardOf(keyOf(name)));
+    const written = Map.groupBy(names, (name) => shards.shardOf(keyOf(name)));
     const touched = new Map<number, Reads>();
     for (const [shard, keys] of written) touched.set(shard, { keys, spans: [] });
     for (const { number, keys, spans } of read) {

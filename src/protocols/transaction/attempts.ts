@@ -1,5 +1,5 @@
 /** The interface between the runner and its attempts, whose leaders may be local or remote. */
-import { groupBy, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { staysWithShard } from '../../storage/state/index.js';
 import type { AttemptDeps, AttemptShell } from './attempt-shell.js';
 import { nameOf } from './common/key-span.js';
@@ -49,7 +49,7 @@ export function writesByShard<T extends { readonly key: Uint8Array }>(
   operations: readonly T[],
   shards: { shardOf(key: Uint8Array): number },
 ): Map<number, T[]> {
-  return groupBy(operations, ({ key }) => {
+  return Map.groupBy(operations, ({ key }) => {
     return shards.shardOf(staysWithShard(key) ? (operations[0] as T).key : key);
   });
 }

@@ -9,7 +9,6 @@
 
 import {
   assert,
-  groupBy,
   harmless,
   isThemisError,
   type KeyRange,
@@ -110,7 +109,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const names = keys.map(nameOf);
     const values = names.map((name) => this.writes.get(name));
     const missing = [...keys.keys()].filter((at) => values[at] === undefined);
-    const byShard = groupBy(missing, (at) => this.#shards.shardOf(keys[at] as Uint8Array));
+    const byShard = Map.groupBy(missing, (at) => this.#shards.shardOf(keys[at] as Uint8Array));
     const reads = Array.from(byShard, async ([shard, indexes]) => {
       const wanted = indexes.map((at) => names[at] as string);
       const stored = await this.#stored(shard, wanted, keysOnly);

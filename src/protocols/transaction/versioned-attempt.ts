@@ -24,7 +24,6 @@
  */
 
 import {
-  groupBy,
   isLeaderLost,
   isThemisError,
   type KeyRange,
@@ -371,7 +370,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
   }
 
   #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
-    return groupBy(keys, (key) => this.#shards.shardOf(key));
+    return Map.groupBy(keys, (key) => this.#shards.shardOf(key));
   }
 }
 

@@ -42,10 +42,6 @@ export const transactionTimeoutMs = 10_000;
 export const transactionAttemptsMax = 100;
 /** Optimistic attempts of a transaction. Later attempts hold up other writes of their keys. */
 export const optimisticAttemptsMax = 5;
-/** Before Node.js 24: runs of one callback that get an async context at once. */
-export const contextsAtOnce = 1_024;
-/** Further such runs in each second. */
-export const contextsPerSecond = 16;
 /** Commits that outlasted expiries, recorded per shard. A transaction older than them runs again. */
 export const expiredRangesMax = 1_024;
 /** Bytes of large values that a watch delivers in one commit. */

@@ -2,7 +2,6 @@
 import {
   escapedLine,
   type FileRepair,
-  groupBy,
   messageOf,
   reportIfDefect,
   wasInterrupted,
@@ -98,7 +97,7 @@ export class EventLog implements EventRecorder {
   /** Drops the oldest of the most frequent kind, so that a flood does not displace rare events. */
   #trim(): void {
     while (this.#kept.length > limits.eventsKeptMax) {
-      const kinds = [...groupBy(this.#kept, ({ event, level }) => level + event).values()];
+      const kinds = [...Map.groupBy(this.#kept, ({ event, level }) => level + event).values()];
       const most = kinds.reduce((a, b) => (b.length > a.length ? b : a));
       const dropped = new Set(most.slice(0, Math.ceil(most.length / 10)));
       this.#kept = this.#kept.filter((event) => !dropped.has(event));

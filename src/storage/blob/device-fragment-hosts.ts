@@ -1,6 +1,6 @@
 /** FragmentHosts over the devices of a plain store. All reads run in compute threads. */
 import type { ReportWork, WorkMeter } from '../../runtime/background/index.js';
-import { groupBy, must, ThemisError } from '../../runtime/base/index.js';
+import { must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import type {
@@ -331,7 +331,7 @@ class DamagedFragments {
   /** The stripes with the most damaged fragments, up to `notedStripesMax`. */
   worstStripes(): (readonly [blob: number, stripe: number])[] {
     const stripes = [...this.#byBlob].flatMap(([blob, ofBlob]) => {
-      const groups = groupBy(ofBlob.keys(), (name) => Number.parseInt(name, 10));
+      const groups = Map.groupBy(ofBlob.keys(), (name) => Number.parseInt(name, 10));
       return [...groups].map(([stripe, { length }]) => ({ blob, stripe, length }));
     });
     const worst = stripes.sort((a, b) => b.length - a.length).slice(0, limits.notedStripesMax);

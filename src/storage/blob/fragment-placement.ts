@@ -1,5 +1,4 @@
 /** Assigns the fragments of a stripe to devices. The manifest does not record the placement. */
-import { groupBy } from '../../runtime/base/index.js';
 import type { DurableCode } from './redundancy.js';
 
 /** Device number for a fragment that is not written. */
@@ -30,7 +29,7 @@ export function placeFragments(
   const count = Math.min(width, usable.length);
   if (count < code.data + code.spare) return null;
   const devices = new Int32Array(width).fill(nowhere);
-  const zones = [...groupBy(usable, zoneOf).values()];
+  const zones = [...Map.groupBy(usable, zoneOf).values()];
   const turn = blob + stripe;
   const start = Math.floor(turn / zones.length);
   for (let step = 0, number = 0; number < count; step++) {
@@ -43,7 +42,7 @@ export function placeFragments(
 
 /** Returns a function that counts how many of `held` share a given place's zone. */
 export function crowdOf(held: Iterable<number>, zoneOf: ZoneOf): (place: number) => number {
-  const zones = groupBy(held, zoneOf);
+  const zones = Map.groupBy(held, zoneOf);
   return (place) => zones.get(zoneOf(place))?.length ?? 0;
 }
 

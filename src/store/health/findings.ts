@@ -1,5 +1,4 @@
 /** The findings that nodes report. They are data, so that those of several nodes can be joined. */
-import { groupBy } from '../../runtime/base/index.js';
 import type { ReportedFinding } from '../contract/index.js';
 import { named } from './words.js';
 
@@ -9,7 +8,7 @@ export function asFinding(text: string): ReportedFinding {
 
 /** Joins the problems that nodes share, so that one cause hides no other. */
 export function joinShared(findings: readonly ReportedFinding[]): ReportedFinding[] {
-  const groups = groupBy(findings, (one) => (one.kind === 'shared' ? one.problem : one));
+  const groups = Map.groupBy(findings, (one) => (one.kind === 'shared' ? one.problem : one));
   return [...groups].map(([key, same]) => {
     if (typeof key !== 'string') return key;
     const nodes = same.flatMap((one) => (one.kind === 'shared' ? one.nodes : []));

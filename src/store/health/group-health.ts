@@ -1,5 +1,4 @@
 /** Judges each group of replicas: its leader, and the replicas that count for its quorum. */
-import { groupBy } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type {
   ClusterReport,
@@ -26,7 +25,7 @@ export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
     ...answered.map((one) => one.group),
   ];
   const groupOf = ({ group }: AnsweredReplica): number => group;
-  const [answeredOf, outgoingOf] = [groupBy(answered, groupOf), groupBy(outgoing, groupOf)];
+  const [answeredOf, outgoingOf] = [Map.groupBy(answered, groupOf), Map.groupBy(outgoing, groupOf)];
   const placedOf = new Map(cluster.shards.map((placed) => [placed.shard, placed]));
   return [...new Set(numbers)]
     .sort((a, b) => a - b)

@@ -44,7 +44,7 @@ async function visit(items: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of items);
 }
 
-/** A bound of bytes is about 1.5 times the highest figure of Node.js 20, 22 and 24. */
+/** A bound of bytes is about 1.5 times the measured figure. */
 const rows: readonly CostRow[] = [
   { name: 'a get', promises: 1.5, bytes: 800, prepare: (db) => (n) => db.get(keyOf(n)) },
   {

@@ -221,7 +221,7 @@ testAddon('the coders of the addon get any arguments', () => assert.ok(nativeAdd
 
 for (const coder of nativeAddon?.coders ?? []) {
   for (const shared of [true, false]) {
-    test(`${coder.name}: any arguments, ${shared ? 'shared memory' : 'an ArrayBuffer'}`, async () => {
+    test(`${coder.name}: any arguments, ${shared ? 'shared memory' : 'own memory'}`, async () => {
       const size = 2 * margin + slabBytes;
       const memory = new Uint8Array(shared ? new SharedArrayBuffer(size) : new ArrayBuffer(size));
       const slab = nativeAddon?.slabOpen(memory.subarray(margin, margin + slabBytes)) ?? -1;

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOfCluster } from '../../../src/cluster/replica/values/cluster-code.js';
-import { groupBy, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { must, ThemisError } from '../../../src/runtime/base/index.js';
 import { DeviceChoice } from '../../../src/storage/blob/device-choice.js';
 import type { FragmentCopy } from '../../../src/storage/blob/fragment-hosts.js';
 import type { Manifest } from '../../../src/storage/blob/manifest.js';
@@ -12,7 +12,7 @@ import { type StripeDeps, StripeWrite } from '../../../src/storage/blob/stripe-w
 import { layouts, leastLosses, lossesOf } from '../../fixtures/zone-layouts.js';
 
 function codeOf(layout: string) {
-  const sizes = [...groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
+  const sizes = [...Map.groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
   return codeOfCluster(layout.length, sizes, undefined);
 }
 
@@ -44,9 +44,9 @@ test('a put has the best spread, also when a node refuses its fragment', async (
   await fc.assert(property, { numRuns: 300 });
 });
 
-test('with five replicas a value that is written with two nodes away can lose two more', async () => {
+test('with five replicas a value written with two nodes away can lose two more', async () => {
   const property = fc.property(layouts(5, 9), (layout) => {
-    const sizes = [...groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
+    const sizes = [...Map.groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
     const { data, parity, spare } = codeOfCluster(layout.length, sizes, undefined, 5);
     assert.ok(spare === 2 && parity >= 2 && data + spare <= layout.length - 2);
   });

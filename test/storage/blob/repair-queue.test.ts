@@ -25,7 +25,7 @@ function drain(queue: RepairQueue, nowMs: number, together = 3): number[] {
   }
 }
 
-test('what can lose the least is first, then what waits longest; what is lost is last', async () => {
+test('what can lose least is first, then what waits longest; what is lost is last', async () => {
   const rank = (spare: number): number => (spare < 0 ? 99 : spare);
   const entry = fc.record({ spare: fc.integer({ min: -1, max: 3 }), at: fc.nat(20) });
   await fc.assert(

@@ -28,7 +28,7 @@ test('first fit: the lowest room that is large enough', () => {
   assert.is(take(slab, 1), 0);
 });
 
-test('any order of taking and freeing: nothing overlaps, and all comes back as one piece', async () => {
+test('any order of taking and freeing: nothing overlaps, and all comes back whole', async () => {
   const steps = fc.array(fc.record({ pages: fc.integer({ min: 1, max: 9 }), pick: fc.nat(99) }));
   await fc.assert(
     fc.property(steps, (list) => {

@@ -48,7 +48,7 @@ test('a zone is critical exactly if too few parts have a copy outside it', async
   await fc.assert(property, { numRuns: 1_000 });
 });
 
-test('health names the shards that stop when the zone is lost, for any number of replicas', async () => {
+test('health names the shards that stop when the zone is lost, for any replicas', async () => {
   const clusters = layouts(2, 9).chain((layout) => {
     const numbers = [...layout].map((_, at) => at + 1);
     const voters = fc.subarray(numbers, { minLength: 1 });

@@ -14,7 +14,7 @@
  * the nodes' shard counts. Nodes without a common group can act in parallel.
  */
 import type { GroupMembers, Introduction } from '../../../protocols/metadata/index.js';
-import { groupBy, must } from '../../../runtime/base/index.js';
+import { must } from '../../../runtime/base/index.js';
 
 /** A reachable node, and the groups that it leads. */
 export interface LeadingNode {
@@ -132,7 +132,7 @@ function ledShards(self: number, nodes: readonly LeadingNode[]): Map<number, Gro
 /** The bundles among these groups, by a name that is the same at every node. */
 function bundlesOf(led: readonly GroupMembers[], apart: ReadonlySet<number>): Map<string, Bundle> {
   const votersOf = ({ voters }: GroupMembers): number[] => voters.map(({ node }) => node);
-  const named = groupBy(led, (one) => {
+  const named = Map.groupBy(led, (one) => {
     const voters = votersOf(one);
     return voters.some((node) => apart.has(node)) ? `group ${one.group}` : voters.sort().join();
   });

@@ -6,7 +6,7 @@
  */
 
 import type { Introduction, LoadReport, NodeRecord } from '../../../protocols/metadata/index.js';
-import { groupBy, isThemisError } from '../../../runtime/base/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import { addressOf, sharesShard } from './known-nodes.js';
@@ -155,7 +155,7 @@ function handBacksOf(engine: NodeEngine, introductions: readonly Introduction[])
     const isFit = engine.running?.canLead(one.membership?.self.node ?? 0) === true;
     return at === 0 || (isFit && canLead(one) && !leadsLast(one));
   });
-  const byReceiver = groupBy(reliefOf(engine.node.self.node, nodes), ({ to }) => to);
+  const byReceiver = Map.groupBy(reliefOf(engine.node.self.node, nodes), ({ to }) => to);
   return Array.from(byReceiver, ([to, moves]) => ({ to, groups: moves.map(({ group }) => group) }));
 }
 

@@ -10,7 +10,7 @@
  * `unnamedValueMs`. A write is refused unless its value is kept, so the log never refers to deleted
  * fragments. A new leader first locates the fragments, and then keeps the value.
  */
-import { assert, groupBy, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
 import { type Clock, keepAlivePause } from '../../../runtime/io/index.js';
 import {
@@ -137,7 +137,7 @@ export class ClusterValues implements ValueService, ServedValues {
       timers: backend.timers,
       bytesMax: deps.replacedBytesMax,
       remove: (values) => {
-        for (const [shard, own] of groupBy(values, (value) => value.shard)) shard.remove(own);
+        for (const [shard, own] of Map.groupBy(values, (value) => value.shard)) shard.remove(own);
       },
     });
   }
@@ -157,7 +157,7 @@ export class ClusterValues implements ValueService, ServedValues {
     const staying = all.filter(({ isLeaving }) => !isLeaving);
     const count = Math.max(staying.length, Math.min(all.length, replicas()));
     const zoneOf = zones();
-    const sizes = [...groupBy(staying, ({ node }) => zoneOf.get(node)).values()].map(
+    const sizes = [...Map.groupBy(staying, ({ node }) => zoneOf.get(node)).values()].map(
       ({ length }) => length,
     );
     const own = codeOfCluster(count, sizes, redundancyOfKey(options, key), replicas());

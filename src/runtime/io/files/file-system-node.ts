@@ -65,10 +65,7 @@ function openFlags(path: string, { access, create, sync = 'none' }: OpenOptions)
   return flags | direct | durable;
 }
 
-/**
- * Not by rmSync: in Node.js 23 to 24.13.0 on Windows, it silently deletes nothing under a path that
- * is not ASCII. Paths are bytes, because a name need not be UTF-8. Links are not followed.
- */
+/** Paths are bytes, because a name need not be UTF-8. Links are not followed. */
 function removeTree(path: Buffer): void {
   const remove = (): void => {
     if (!fs.lstatSync(path).isDirectory()) {
@@ -85,7 +82,7 @@ function removeTree(path: Buffer): void {
 }
 
 function stat(path: string): FileStat | null {
-  // Not `throwIfNoEntry`: from Node 22 on it hides ENOTDIR as well.
+  // Not `throwIfNoEntry`, which hides ENOTDIR as well.
   const own = unlessRefused(() => fs.lstatSync(path), 'ENOENT');
   const isLink = own?.isSymbolicLink() === true;
   const found = isLink ? unlessRefused(() => fs.statSync(path), 'ENOENT') : own;

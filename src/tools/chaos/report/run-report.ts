@@ -1,7 +1,6 @@
 /** The result of a run as plain data, and statistics of what its clients observed. */
 
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { groupBy } from '../../../runtime/base/index.js';
 import type { FaultSpan } from '../scenarios/stage.js';
 import type { CallTiming } from '../workloads/workload.js';
 import type { WorkloadName } from '../workloads/workload-names.js';
@@ -128,8 +127,8 @@ export function figuresOf(
     longestGapMs: longestOf(gaps),
     outages,
     faults,
-    workloads: [...groupBy(calls, ({ workload }) => workload)].map(workloadFigures),
-    errors: [...groupBy(failures, ({ code }) => code ?? 'no code')].map(([code, own]) => {
+    workloads: [...Map.groupBy(calls, ({ workload }) => workload)].map(workloadFigures),
+    errors: [...Map.groupBy(failures, ({ code }) => code ?? 'no code')].map(([code, own]) => {
       return { code, count: own.length, message: own[0]?.text ?? '' };
     }),
   };

@@ -1,5 +1,4 @@
 /** The timeline of a run as SVG: faults by host, the rate of writes, and the calls by workload. */
-import { groupBy } from '../../../runtime/base/index.js';
 import type { HostEvent } from '../rig/own-cluster.js';
 import { planText } from '../scenarios/stage.js';
 import type { CallTiming } from '../workloads/workload.js';
@@ -25,7 +24,7 @@ export function timelineOf(
   events: readonly HostEvent[],
 ): string {
   const drawing = new TimelineDrawing(report.durationMs);
-  const byWorkload = groupBy(calls, ({ workload }) => workload);
+  const byWorkload = Map.groupBy(calls, ({ workload }) => workload);
   drawing.faults(report, events);
   drawing.writes(report, byWorkload.get('writes') ?? []);
   drawing.heading('Calls');
@@ -77,7 +76,7 @@ class TimelineDrawing {
   writes({ outages }: ChaosReport, calls: readonly CallTiming[]): void {
     this.heading('Acknowledged writes a second');
     const answered = calls.filter(({ outcome }) => outcome === 'answered');
-    const bySlice = groupBy(answered, ({ endMs }) => this.#slice(endMs));
+    const bySlice = Map.groupBy(answered, ({ endMs }) => this.#slice(endMs));
     const rateOf = (count: number) => (count * 1000 * slices) / this.#durationMs;
     const most = Math.max(1, ...[...bySlice.values()].map(({ length }) => length));
     this.#text(left - 8, this.#top + 10, 'label', rateOf(most).toFixed(0));

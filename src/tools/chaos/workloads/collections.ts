@@ -5,7 +5,7 @@
  */
 import { quotedKey } from '../../../api/level/index.js';
 import { typed, UntypedCollection } from '../../../modules/collection/index.js';
-import { groupBy, KiB, must } from '../../../runtime/base/index.js';
+import { KiB, must } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import { findWrongKeys, type KeyEvent, writtenKeys } from '../../checker/index.js';
 import { drawBetween, drawExpiresMs, drawOne, drawValue } from './draws.js';
@@ -288,7 +288,9 @@ class ItemClient {
 
 function findInEntries(entries: readonly CollectionEntry[]): string[] {
   const replaced = entries.filter((one) => one.kind === 'replaced');
-  const twice = [...groupBy(replaced, ({ stamp }) => stamp)].filter(([, all]) => all.length > 1);
+  const twice = [...Map.groupBy(replaced, ({ stamp }) => stamp)].filter(
+    ([, all]) => all.length > 1,
+  );
   return [
     ...entries.flatMap((one) => (one.kind === 'violation' ? one.text : [])),
     ...twice.map(([stamp]) => `two conditional writes replaced the record ${stamp}`),

@@ -4,7 +4,6 @@
  * a call of unknown outcome excuses little.
  */
 import type { Themis } from '../../../api/database/index.js';
-import { groupBy } from '../../../runtime/base/index.js';
 import { machineMs, type RandomStream } from '../../../runtime/io/index.js';
 import { type TimedCall, timed, type Workload } from './workload.js';
 
@@ -76,7 +75,7 @@ export function findWrongSums(
   stored: ReadonlyMap<string, string> | null,
 ): string[] {
   const calls = new Map(entries.map((entry) => [entry.id, entry]));
-  return [...groupBy([...calls.values()], ({ key }) => key)].flatMap(([key, own]) => {
+  return [...Map.groupBy([...calls.values()], ({ key }) => key)].flatMap(([key, own]) => {
     const wrong = findInAnswers(own) ?? (stored && findInTotal(own, stored.get(key) ?? '0'));
     return wrong === null ? [] : [`${key}: ${wrong}`];
   });

@@ -1,5 +1,4 @@
 /** The records of the workload `queue`, and the verdict on them. */
-import { groupBy } from '../../../runtime/base/index.js';
 
 export const jobPolicy = { attemptsMax: 2, retryMs: 50, claimMs: 5_000 };
 
@@ -100,7 +99,7 @@ export function findInJobEnds(entries: readonly JobEntry[], queue: EmptiedQueue)
 
 function runsById(entries: readonly JobEntry[]) {
   const runs = entries.filter((one) => one.kind === 'ran');
-  return groupBy(runs, ({ id }) => id);
+  return Map.groupBy(runs, ({ id }) => id);
 }
 
 /** For each job, when a success of it was first known to be settled. */

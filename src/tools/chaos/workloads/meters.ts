@@ -1,10 +1,10 @@
 /**
- * Each call is one `db.commit` that stores an event if it is new, and adds 1 to two counters, one of
- * them with a limit. Some calls repeat an event. Both counters must always equal the number of
+ * Each call is one `db.commit` that stores an event if it is new, and adds 1 to two counters, one
+ * with a limit. Some calls repeat an event. Both counters must always equal the number of
  * stored events, also in a refusal, and each refusal must have its reason.
  */
 import type { Themis } from '../../../api/database/index.js';
-import { groupBy, isThemisError } from '../../../runtime/base/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import { type CounterClient, findWrongSums } from './counters.js';
 import { type TimedCall, timed, type Workload } from './workload.js';
@@ -133,7 +133,7 @@ export function findWrongMeters(
     if (answer.verdict !== 'written') return { ...own, outcome: 'refused' as const };
     return { ...own, answer: { sum: answer.used, returnedAt: answer.returnedAt } };
   });
-  const others = [...groupBy(calls, ({ meter }) => meter)].flatMap(([meter, own]) => {
+  const others = [...Map.groupBy(calls, ({ meter }) => meter)].flatMap(([meter, own]) => {
     const wrong =
       own.map((call) => findInAnswer(call, own)).find(Boolean) ??
       (stored && findInStored(meter, own, stored));
@@ -171,7 +171,7 @@ function findInStored(
   stored: ReadonlyMap<string, string>,
 ): string | null {
   let count = 0;
-  for (const [event, own] of groupBy(calls, (call) => call.event)) {
+  for (const [event, own] of Map.groupBy(calls, (call) => call.event)) {
     if (stored.has(`${meter}event/${event}`)) {
       if (!own.some(mayHaveWritten)) return `the refused event ${event} is stored`;
       count++;

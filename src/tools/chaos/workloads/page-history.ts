@@ -3,7 +3,6 @@
  * key, whose value is the record with that rank. So a write changes ranks, a page reads a run of
  * ranks at one point in time, and `findWrongKeys` compares the two.
  */
-import { groupBy } from '../../../runtime/base/index.js';
 import {
   findWrongKeys,
   type KeyChange,
@@ -83,7 +82,7 @@ function problemOf({ records, after, reverse, limit, hasCursor }: ReadPage): str
   if (records.length > limit || (hasCursor && records.length < limit)) {
     return `has ${records.length} records at a limit of ${limit}`;
   }
-  const groups = [...groupBy(records, ({ rank }) => rank % groupCount).values()];
+  const groups = [...Map.groupBy(records, ({ rank }) => rank % groupCount).values()];
   const isTorn = groups.some((items) => items.some(({ stamp }) => stamp !== items[0]?.stamp));
   return isTorn ? 'shows a part of a write' : null;
 }

@@ -1,5 +1,5 @@
 /** Gets, puts, deletes and compare-and-sets of a few keys. Their history must be linearizable. */
-import { groupBy, must, ThemisError } from '../../../runtime/base/index.js';
+import { must, ThemisError } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import {
   checkLinearizability,
@@ -50,7 +50,7 @@ export const registers: Workload<RegisterEvent> = {
     };
   },
   async judge(events) {
-    const histories = [...groupBy(events, ({ process }) => process).values()];
+    const histories = [...Map.groupBy(events, ({ process }) => process).values()];
     const verdict = checkLinearizability(mergedOperationsOf(histories));
     if (verdict.kind === 'unknown') throw new ThemisError('THEMIS_TASK_FAILED', verdict.text);
     return verdict.kind === 'linearizable' ? [] : [verdict.text];

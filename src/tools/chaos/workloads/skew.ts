@@ -4,7 +4,7 @@
  * again, and find the key of the other.
  */
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { Deferred, groupBy, must } from '../../../runtime/base/index.js';
+import { Deferred, must } from '../../../runtime/base/index.js';
 import { rangeOf } from '../../checker/index.js';
 import { firstShards, keyInShard } from './first-shards.js';
 import { readSomehow, shuffled, type WantedKeys } from './reads.js';
@@ -52,7 +52,7 @@ export const skew: Workload<SkewEntry> = {
   /** The stored keys also show the transactions of unknown outcome. */
   async judge(entries, { keys }) {
     const stored = await keys.iterator(rangeOf(prefix)).all();
-    const pairs = groupBy(stored, ([key]) => key.split('/', 2).join('/'));
+    const pairs = Map.groupBy(stored, ([key]) => key.split('/', 2).join('/'));
     const inStore = [...pairs].flatMap(([pair, own]) => {
       const values = own.map(([, value]) => value);
       return findInPair(pair, values);

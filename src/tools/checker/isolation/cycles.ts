@@ -2,7 +2,7 @@
  * Finds dependency cycles, and reports the worst in each knot (strongly connected component). One
  * pass finds the knots and only they are searched, so a history without cycles is cheap.
  */
-import { groupBy, must } from '../../../runtime/base/index.js';
+import { must } from '../../../runtime/base/index.js';
 import type { Anomaly, CycleName } from './anomaly.js';
 import { edgeKinds } from './dependencies.js';
 import { type Edge, Graph } from './graph.js';
@@ -63,7 +63,7 @@ interface Knot {
 function knotsOf(graph: Graph): Knot[] {
   const component = graph.components(allKinds);
   const inner = graph.edges.filter(({ from, to }) => component[from] === component[to]);
-  return [...groupBy(inner, ({ from }) => component[from]).values()].map((edges) => {
+  return [...Map.groupBy(inner, ({ from }) => component[from]).values()].map((edges) => {
     const nodes = [...new Set(edges.flatMap(({ from, to }) => [from, to]))];
     const places = new Map(nodes.map((node, at) => [node, at]));
     const placeOf = (node: number): number => must(places.get(node), 'a node of the knot');

@@ -2,7 +2,7 @@
  * The history of one key: which transaction appended each value, and which lists were read. The
  * longest list is the order of the versions; every other one must be a prefix of it.
  */
-import { assert, groupBy, must } from '../../../runtime/base/index.js';
+import { assert, must } from '../../../runtime/base/index.js';
 import type { ListSteps, RecordedTransaction } from './transactions.js';
 
 export interface ListWriter {
@@ -93,7 +93,7 @@ export function keyHistoriesOf(
       if (step.f === 'append') historyOf(step.key).addAppend(step.value, at, transaction.outcome);
     }
     if (transaction.outcome !== 'committed') return;
-    for (const [key, steps] of groupBy(transaction.steps, (step) => step.key)) {
+    for (const [key, steps] of Map.groupBy(transaction.steps, (step) => step.key)) {
       if (!historyOf(key).addReads(steps, at)) contradict(key, transaction);
     }
   });

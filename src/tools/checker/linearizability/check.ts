@@ -2,7 +2,7 @@
  * Is a history linearizable? Each key is searched on its own. A search that reaches a limit is
  * unknown, never a pass.
  */
-import { assert, groupBy } from '../../../runtime/base/index.js';
+import { assert } from '../../../runtime/base/index.js';
 import {
   describe,
   isObservation,
@@ -62,7 +62,7 @@ function operationsByKey(operations: readonly KeyValueOperation[]) {
     return operation.outcome.kind !== 'open' || !isObservation(operation);
   });
   constraining.sort((a, b) => a.invoked - b.invoked);
-  return groupBy(constraining, ({ input }) => input.key);
+  return Map.groupBy(constraining, ({ input }) => input.key);
 }
 
 /** How many of the placed operations are shown. */

@@ -5,7 +5,6 @@
  *     themis         52,100/s  ████████████████████████████████████████
  *     classic-level   4,310/s  ███▎
  */
-import { groupBy } from '../../../runtime/base/index.js';
 import { renderBars } from '../text/chart.js';
 import type { Style } from '../text/style.js';
 import { wrap } from '../text/text-width.js';
@@ -36,7 +35,7 @@ const names: Readonly<Record<string, string>> = {
 
 export function overviewText(rows: readonly OverviewRow[], style: Style): string {
   const isOneSize = new Set(rows.map(({ parameters }) => parameters['bytes'])).size === 1;
-  const groups = groupBy(rows, (row) => titleOf(row, !isOneSize));
+  const groups = Map.groupBy(rows, (row) => titleOf(row, !isOneSize));
   const charts = [...groups].map(([title, group]) => {
     const bars = group.map(({ contestant: label, result: { perSecond: value } }) => {
       return { label, value, text: `${countText(value)}/s` };

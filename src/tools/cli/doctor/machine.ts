@@ -13,16 +13,13 @@ import type { CommandContext } from '../common/command.js';
 import { bytesText, plural } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
 
-/** The oldest Node.js that package.json allows. */
-const nodeMajorMin = 20;
-const nodeMinorMin = 19;
 const memoryBytesWarn = 1 * GiB;
 const uvThreadsDefault = 4;
 
 export function examineMachine(context: CommandContext): Finding[] {
   const { env } = context.environment;
   return [
-    nodeFinding(process.versions.node),
+    good('Node.js', process.version),
     platformFinding(process.platform, process.arch),
     processorFinding(availableParallelism()),
     memoryFinding(memoryBytes),
@@ -62,14 +59,6 @@ function coderFinding(force: string | null): Finding {
   const { kernel, reason } = loadCodingKernel({ force: force ?? undefined });
   if (kernel.name.startsWith('addon/')) return good('coder', reason);
   return warn('coder', reason, `large values take more time; ${howToBuild()}`);
-}
-
-export function nodeFinding(version: string): Finding {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  const isEnough = major > nodeMajorMin || (major === nodeMajorMin && minor >= nodeMinorMin);
-  if (isEnough) return good('Node.js', `v${version}`);
-  const wanted = `v${nodeMajorMin}.${nodeMinorMin}`;
-  return fail('Node.js', `v${version}`, `Themis needs ${wanted} or newer; upgrade`);
 }
 
 export function platformFinding(platform: string, arch: string): Finding {

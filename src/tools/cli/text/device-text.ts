@@ -1,7 +1,7 @@
 /** Devices of large values, in words and tables. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { groupBy, must } from '../../../runtime/base/index.js';
+import { must } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import { unlessRejected } from '../../../runtime/io/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
@@ -62,7 +62,7 @@ export function sharedDriveText(
   const present = devices.filter(
     ({ state, path }) => state !== 'failed' && fileSystem.stat(path)?.kind === 'directory',
   );
-  const groups = groupBy(present, ({ path }) => fileSystem.space(path).fileSystemId);
+  const groups = Map.groupBy(present, ({ path }) => fileSystem.space(path).fileSystemId);
   const shared = [...groups.values()].filter((same) => same.length > 1);
   if (shared.length === 0) return null;
   if (groups.size === 1) {

@@ -4,8 +4,6 @@ import stringWidth from 'string-width';
 
 /** Created on first use, like the pattern below. */
 let segmenter: Intl.Segmenter | undefined;
-/** TypeScript refuses the literal for this target; Node 20 has the flag. */
-const unicodeSets: string = 'v';
 /** Compiled on first use: it takes milliseconds, and most commands never need it. */
 let emojiOrHidden: RegExp | undefined;
 
@@ -57,10 +55,7 @@ export function printable(bytes: Uint8Array): string {
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
   if (/^[ -[\]-~]*$/.test(text)) return text;
   if (!text.includes('\ufffd') && !text.startsWith('\ufeff')) {
-    emojiOrHidden ??= new RegExp(
-      '(\\p{RGI_Emoji})|[\\p{Control}\\p{Format}\\u2028\\u2029\\\\]',
-      `g${unicodeSets}`,
-    );
+    emojiOrHidden ??= /(\p{RGI_Emoji})|[\p{Control}\p{Format}\u2028\u2029\\]/gv;
     return text.replace(
       emojiOrHidden,
       (found, emoji?: string) => emoji ?? Array.from(Buffer.from(found), escapeByte).join(''),

@@ -106,7 +106,7 @@ test('moves end, and never worsen the spread over zones', async () => {
   await fc.assert(fc.property(clusters(layouts(3, 7)), settle), { numRuns: 100 });
 });
 
-test('at rest no node is much fuller than another that could take one of its fragments', async () => {
+test('at rest no node is much fuller than another that could take its fragments', async () => {
   const property = fc.property(clusters(fc.constantFrom('aaa', 'aaaaa')), (cluster) => {
     settle(cluster);
     const { capacities, values } = cluster;

@@ -181,7 +181,7 @@ function perform(
   return { synced, history };
 }
 
-test('after any steps, a power cut leaves only values that each byte had since the sync', async () => {
+test('any power cut leaves only values that each byte had since the sync', async () => {
   await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), fc.integer(), (steps, seed) => {
       const file = new MemoryFile();
@@ -198,7 +198,7 @@ test('after any steps, a power cut leaves only values that each byte had since t
   );
 });
 
-test('without write-through, drop-unsynced leaves exactly the last sync, keep-all the end', async () => {
+test('without write-through, drop-unsynced leaves the last sync, keep-all the end', async () => {
   const plain = step.filter((taken) => taken.kind !== 'through');
   await fc.assert(
     fc.property(fc.array(plain, { maxLength: 12 }), (steps) => {

@@ -8,8 +8,7 @@ import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { repository } from '../../../runner/execute.js';
 import { testIf } from '../../../runner/skip.js';
 
-const isStable = process.allowedNodeEnvironmentFlags.has('--permission');
-const model = [isStable ? '--permission' : '--experimental-permission', '--no-warnings'];
+const model = ['--permission', '--no-warnings'];
 const everything = ['--allow-fs-write=*', '--allow-worker', '--allow-addons'];
 
 /** `works`, or the code and message of the failure. The call has `themis` and `folder` in scope. */

@@ -14,7 +14,7 @@ const keys = fc
   )
   .map(([prefix, rest]) => Uint8Array.from([...Buffer.from(prefix), ...rest]));
 
-test('sorting agrees with a stable sort by whole keys, and endOfKey finds each key once', async () => {
+test('sorting equals a stable sort by whole keys, and endOfKey finds each key once', async () => {
   await fc.assert(
     fc.property(fc.array(keys, { maxLength: 300, size: 'max' }), (list) => {
       const changes = list.map((key) => ({ key, value: null }));

@@ -51,7 +51,7 @@ function packedOf(entries: readonly (readonly [Buffer, Buffer])[]): Buffer {
   return Buffer.from(packed.bytes);
 }
 
-test('strings equal those of each key and value alone, whatever bytes lie around them', async () => {
+test('strings equal those of each key and value alone, whatever lies around them', async () => {
   // Whole characters of two to four bytes, their halves, and a byte that UTF-8 never has.
   const odd = fc.constantFrom('c3a9', 'e282ac', 'f09f9880', 'c3', 'a9', 'e282', 'ff');
   const part = (maxLength: number) => {

@@ -40,7 +40,7 @@ function walk(memory: Uint8Array, offset: number): Change[] {
   return found;
 }
 
-test('operations come back as they were written, over dirty memory, and padding is zero', async () => {
+test('operations come back as written, over dirty memory, and padding is zero', async () => {
   await fc.assert(
     fc.property(changes, (written) => {
       const clean = commandOf(written);

@@ -22,7 +22,7 @@ const keys = fc
   .map((bytes) => Uint8Array.from(bytes));
 const versions = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
-test('stored keys are ordered as user keys are, come back, and stay below what is reserved', async () => {
+test('stored keys sort as user keys do, come back, and stay below what is reserved', async () => {
   await fc.assert(
     fc.property(keys, keys, (a, b) => {
       const [storedA, storedB] = [toStoredKey(a), toStoredKey(b)];

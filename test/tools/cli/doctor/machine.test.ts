@@ -3,22 +3,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
   memoryFinding,
-  nodeFinding,
   platformFinding,
   processorFinding,
   threadPoolFinding,
 } from '../../../../src/tools/cli/doctor/machine.js';
-
-test('Node.js', () => {
-  const cases: [string, string][] = [
-    ['18.20.0', 'FAIL'],
-    ['20.18.3', 'FAIL'],
-    ['20.19.0', 'OK'],
-    ['22.2.0', 'OK'],
-    ['26.1.0-nightly', 'OK'],
-  ];
-  for (const [version, verdict] of cases) assert.is(nodeFinding(version).verdict, verdict, version);
-});
 
 test('platform, processors, memory', () => {
   assert.is(platformFinding('linux', 'x64').verdict, 'OK');
@@ -44,7 +32,7 @@ test('the thread pool', () => {
 });
 
 test('whatever is not fine says what to do', () => {
-  const findings = [nodeFinding('18.0.0'), platformFinding('aix', 'x64'), processorFinding(1)];
+  const findings = [platformFinding('aix', 'x64'), processorFinding(1)];
   for (const { advice } of findings) assert.ok(advice.length > 10);
 });
 
