@@ -26,8 +26,8 @@ export async function runOwnTransaction<T>(
   } catch (error) {
     if (!isReading || !isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
     const message =
-      `A read had no answer within ${defaultBudget.timeoutMs} ms; nothing was written. Retry, or ` +
-      'bring nodes back.';
+      `A read had no answer within ${defaultBudget.timeoutMs} ms; nothing was written. Retry; ` +
+      'health() tells of nodes or disks that do not answer.';
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 }

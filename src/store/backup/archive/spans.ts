@@ -140,10 +140,11 @@ export function spanAt(
   if (damage !== null)
     throw new ThemisError(damage.code, `${damage.message} ${has} ${newBaseAdvice}`);
   const wanted = atMs === null ? 'a moment' : timeText(atMs);
+  const orEarlier = earlier === undefined ? '' : '; --allow-gap takes the last one before';
   const advice =
     spans.length === 0
       ? ' Its store writes one when it runs with this archive.'
-      : ' Choose such a time, or none for the newest; --allow-gap takes the last one before.';
+      : ` Choose such a time, or none for the newest${orEarlier}.`;
   throw new ThemisError(
     'THEMIS_ARCHIVE_SPAN',
     `The archive ${location} cannot restore ${wanted}. ${has}${advice}`,
