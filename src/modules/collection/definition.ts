@@ -229,11 +229,15 @@ export function unfinishedPasses(definition: StoredDefinition): string[] {
   return migrated < revision ? [`migration ${revision}`, ...ofIndexes] : ofIndexes;
 }
 
-/** The definitions of all collections of a store, by name. */
-export async function readDefinitions(db: Themis): Promise<Map<string, StoredDefinition>> {
-  const range = { prefix: definitionsPrefix, keyEncoding: 'utf8', valueEncoding: 'buffer' };
+/** The definitions of the collections of a store, or of its sublevel with this prefix, by name. */
+export async function readDefinitions(
+  db: Themis,
+  sublevel = '',
+): Promise<Map<string, StoredDefinition>> {
+  const prefix = sublevel + definitionsPrefix;
+  const range = { prefix, keyEncoding: 'utf8', valueEncoding: 'buffer' };
   const entries = await db.iterator<string, Buffer>(range).all();
   return new Map(
-    entries.map(([key, value]) => [key.slice(definitionsPrefix.length), parsedDefinition(value)]),
+    entries.map(([key, value]) => [key.slice(prefix.length), parsedDefinition(value)]),
   );
 }

@@ -1,7 +1,7 @@
 /** themis status: the status of a store. */
 
 import type { Themis } from '../../api/database/index.js';
-import { readDefinitions, unfinishedPasses } from '../../modules/collection/index.js';
+import { findCollections, unfinishedPasses } from '../../modules/collection/index.js';
 import { harmless, isThemisError } from '../../runtime/base/index.js';
 import { within } from '../../runtime/io/index.js';
 import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.js';
@@ -21,12 +21,19 @@ import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/dev
 import { type Pair, renderPairs, renderTable } from './text/table.js';
 import { bytesText, countText, durationText, plural } from './text/units-text.js';
 
+interface UnfinishedPass {
+  /** The application, unless the collection is one of the store itself. */
+  readonly sublevel?: string;
+  readonly collection: string;
+  readonly pass: string;
+}
+
 interface StatusReport {
   readonly status: StoreStatus;
   readonly health: Health;
   readonly contents: StoreContents | null;
   /** The migrations, builds and drops of collections; null if they could not be read. */
-  readonly unfinished: readonly { readonly collection: string; readonly pass: string }[] | null;
+  readonly unfinished: readonly UnfinishedPass[] | null;
 }
 
 /** A shard without a leader must not hold up the status that reports it. */
@@ -63,9 +70,10 @@ async function reportOf(context: CommandContext, store: Themis): Promise<StatusR
 }
 
 async function unfinishedIn(store: Themis): Promise<StatusReport['unfinished']> {
-  return [...(await readDefinitions(store))].flatMap(([collection, definition]) =>
-    unfinishedPasses(definition).map((pass) => ({ collection, pass })),
-  );
+  return (await findCollections(store)).flatMap(({ application, name, definition }) => {
+    const sublevel = application === '' ? {} : { sublevel: application };
+    return unfinishedPasses(definition).map((pass) => ({ ...sublevel, collection: name, pass }));
+  });
 }
 
 function statusText(context: CommandContext, report: StatusReport): string {
@@ -89,8 +97,9 @@ function statusText(context: CommandContext, report: StatusReport): string {
   }
   const { devices, shards, caveats } = health;
   pairs.push(...activityPairs(health));
-  for (const { collection, pass } of unfinished ?? [])
-    pairs.push(['unfinished', `${collection}: ${pass}`]);
+  for (const { sublevel, collection, pass } of unfinished ?? []) {
+    pairs.push(['unfinished', `${collection}${sublevel ? ` of ${sublevel}` : ''}: ${pass}`]);
+  }
   const further = health.findings.filter((finding) => !health.causes.includes(finding));
   pairs.push(...further.map((finding): Pair => ['finding', finding]));
   pairs.push(...caveats.map((caveat): Pair => ['caveat', caveat]));

@@ -1,7 +1,7 @@
 /** themis put, get, increment and delete: one value. */
 
 import type { Themis } from '../../api/database/index.js';
-import { isRecordKey, recordJson } from '../../modules/collection/index.js';
+import { placeOf, recordJson } from '../../modules/collection/index.js';
 import { isBytes, usageError } from '../../runtime/base/index.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { decodeText, encodeBytes, type TextEncoding } from './common/encoding.js';
@@ -78,7 +78,7 @@ export async function get(context: CommandContext): Promise<void> {
 
 /** Null unless the key is that of a collection's record, or of a job. */
 async function recordAt(store: Themis, key: Buffer): Promise<string | null> {
-  if (!isRecordKey(key) && !isJobKey(key)) return null;
+  if (!placeOf(key).isRecord && !isJobKey(key)) return null;
   const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);
   return value === undefined ? null : (recordJson(key, value) ?? jobJson(key, value));
 }

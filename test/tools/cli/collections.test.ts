@@ -3,7 +3,11 @@ import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parseTupleKey } from '../../../src/api/level/index.js';
-import type { Themis } from '../../../src/modules/collection/index.js';
+import {
+  findCollections,
+  prefixOfApplication,
+  type Themis,
+} from '../../../src/modules/collection/index.js';
 import '../../../src/index.js';
 import { Machine } from './in-process.js';
 
@@ -327,6 +331,39 @@ test('an import of raw entries copies a collection, and never changes one', asyn
     assert.match(err, 'would break the collection orders');
   }
   assert.is((await run(other, ['collection', 'check', 'orders'])).exit, 0);
+});
+
+test('raw commands spare the collections of an application, and show its records', async () => {
+  const [source, machine] = [await withOrders(), new Machine()];
+  const inShop = ['--sublevel', 'shop/eu'];
+  await run(machine, ['import', ...inShop], (await run(source, ['export'])).out);
+  const { out: lines } = await run(machine, ['export']);
+  const record = '!shop!!eu!!$orders!tuple[1]';
+  assert.match((await run(machine, ['get', record])).out, '"invoice":"A"');
+  for (const words of [['import'], ['delete', record], ['put', record, 'v']]) {
+    const { exit, err } = await run(machine, words, lines);
+    assert.is(exit, 2, err);
+    assert.match(err, /would break the collection orders.* shop\/eu/);
+  }
+  assert.is((await run(machine, ['export'])).out, lines);
+  assert.is((await run(machine, ['export', ...inShop])).exit, 0);
+  assert.match((await run(machine, ['export', '--sublevel', 'shpo'])).err, 'has no keys');
+});
+
+test('collections are found in every application, among any other keys', async () => {
+  await new Machine().use(async (db) => {
+    await openOrders(db);
+    const definition = String(await db.get('!$!orders'));
+    const applications = ['a', 'a/b', 'a-b', 'z/z/z'];
+    const prefixes = ['', ...applications].map(prefixOfApplication);
+    const others = ['', ' ', '!', '!!', '!#x!k', '!$!a!b', '!$orders!k', '!a b!k', '!plain', 'k'];
+    for (const prefix of prefixes) {
+      await db.put(`${prefix}!$!orders`, definition);
+      for (const key of others) await db.put(prefix + key, 'v');
+    }
+    const found = (await findCollections(db)).map(({ application }) => application);
+    assert.equal(found, ['', ...applications]);
+  });
 });
 
 test('an import resumes inside a collection that it has begun', async () => {

@@ -7,14 +7,12 @@ import {
   type Themis,
 } from '../../../api/database/index.js';
 import { spanFrom } from '../../../api/level/index.js';
-import { collectionOf, readDefinitions } from '../../../modules/collection/index.js';
 import {
-  Deferred,
-  type KeyRange,
-  latin1,
-  ThemisError,
-  usageError,
-} from '../../../runtime/base/index.js';
+  placeOf,
+  prefixOfApplication,
+  readDefinitions,
+} from '../../../modules/collection/index.js';
+import { Deferred, type KeyRange, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { userRange } from '../../../storage/state/index.js';
 import {
@@ -124,10 +122,13 @@ function dryRunText({ folder, entries, written, deleted }: BackupReport): string
 
 /** Records and their index entries must change in one commit, and a restore writes key by key. */
 async function refuseCollections(target: Themis, prefix: Uint8Array): Promise<void> {
-  const reaches = (key: string): boolean => key.startsWith(latin1(prefix));
-  if (!reaches('!$!') && collectionOf(prefix) === undefined) return;
-  for (const name of (await readDefinitions(target)).keys()) {
-    if (name !== collectionOf(prefix) && ![`!$${name}`, `!$!${name}`].some(reaches)) continue;
+  const { application, ownKey, collection } = placeOf(prefix);
+  // The prefix of a whole application brings back its records together with their entries.
+  if (application !== '' && ownKey === '') return;
+  const reaches = (key: string): boolean => key.startsWith(ownKey);
+  if (!reaches('!$!') && collection === undefined) return;
+  for (const name of (await readDefinitions(target, prefixOfApplication(application))).keys()) {
+    if (name !== collection && ![`!$${name}`, `!$!${name}`].some(reaches)) continue;
     const advice = 'restore into a new folder, then use "themis collection export" and "import"';
     throw usageError(`--prefix would break the indexes of the collection ${name}; ${advice}`);
   }

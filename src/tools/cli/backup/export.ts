@@ -1,6 +1,6 @@
 /** themis export: writes the entries of a store as lines of JSON. */
 
-import { readStoppedNode, storeOf } from '../../../api/database/index.js';
+import { readStoppedNode, storeOf, type Themis } from '../../../api/database/index.js';
 import { type KeyRange, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { isOutage } from '../../../runtime/io/index.js';
 import { chunksOfKey } from '../../../storage/blob/index.js';
@@ -19,7 +19,7 @@ import {
 import { refuseHalfRestored, unfinishedRestore } from '../../../store/contract/index.js';
 import type { CommandContext } from '../common/command.js';
 import { rangeOf } from '../common/key-range.js';
-import { readStore, throwIfAborted } from '../common/with-store.js';
+import { asBytes, readStore, throwIfAborted } from '../common/with-store.js';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
 
@@ -27,13 +27,20 @@ export async function run(context: CommandContext): Promise<void> {
   const range = userRange(rangeOf(context));
   const write = (store: CopiedStore) => exportRange(context, store, range);
   const node = stoppedNodeOf(context);
-  if (node !== null && context.settings.text('sublevel') !== null) {
+  const sublevel = context.settings.text('sublevel');
+  if (node !== null && sublevel !== null) {
     throw usageError(
       '--sublevel needs a store or a cluster; for the folder of a node, use --prefix',
     );
   }
-  const written =
-    node === null ? readStore(context, (db) => write(storeOf(db))) : readStoppedNode(node, write);
+  const writeDatabase = async (db: Themis): Promise<void> => {
+    if (sublevel !== null && (await db.keys({ limit: 1, ...asBytes }).all()).length === 0) {
+      const message = `the sublevel ${sublevel} has no keys; see themis collection list`;
+      throw new ThemisError('THEMIS_KEY_NOT_FOUND', message);
+    }
+    await write(storeOf(db));
+  };
+  const written = node === null ? readStore(context, writeDatabase) : readStoppedNode(node, write);
   await written.catch(adviseOnLost);
 }
 

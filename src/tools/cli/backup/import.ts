@@ -1,7 +1,11 @@
 /** themis import [file]: stores entries from lines of JSON. */
 
 import { storeOf, type Themis } from '../../../api/database/index.js';
-import { collectionOf, readDefinitions } from '../../../modules/collection/index.js';
+import {
+  placeOf,
+  prefixOfApplication,
+  readDefinitions,
+} from '../../../modules/collection/index.js';
 import { isThemisError, KiB, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type OutageDeps, repeated } from '../../../store/backup/index.js';
@@ -47,8 +51,8 @@ class Importer {
   #entries = 0;
   #line = 0;
   #writes = 0;
-  /** The collections that the store had before this input. Raw entries would break their indexes. */
-  #collections: Map<string, unknown> | undefined;
+  /** By application, the collections that it had before this input. */
+  readonly #collections = new Map<string, Map<string, unknown>>();
   readonly #progress: ImportProgress;
   readonly #outages: OutageDeps;
   readonly #signal: AbortSignal;
@@ -110,13 +114,8 @@ class Importer {
 
   async #add(entry: ImportedEntry): Promise<void> {
     const { key, value, expiresMs } = entry;
-    const name = collectionOf(key);
-    if (name !== undefined) {
-      this.#collections ??= await repeated(this.#outages, () => readDefinitions(this.#store));
-      if (this.#progress.isSkipping) this.#collections.delete(name);
-      const advice = 'use "themis collection import", or an empty store';
-      if (this.#collections.has(name)) throw wrong(`would break the collection ${name}: ${advice}`);
-    }
+    const { application, collection } = placeOf(key);
+    if (collection !== undefined) await this.#refuseExisting(application, collection);
     const writes = this.#writes;
     if (this.#progress.isSkipping) {
       if (entry.more) for await (const _ of this.#parts(entry));
@@ -132,6 +131,18 @@ class Importer {
     if (this.#batchBytes >= batchBytes || this.#batch.length >= batchEntries) await this.#flush();
     if (Math.floor(this.#writes / writesPerRecord) === Math.floor(writes / writesPerRecord)) return;
     await repeated(this.#outages, () => this.#progress.save());
+  }
+
+  /** Raw entries would break the indexes of a collection that has other records. */
+  async #refuseExisting(application: string, name: string): Promise<void> {
+    const read = () => readDefinitions(this.#store, prefixOfApplication(application));
+    const existing = this.#collections.get(application) ?? (await repeated(this.#outages, read));
+    this.#collections.set(application, existing);
+    if (this.#progress.isSkipping) existing.delete(name);
+    if (!existing.has(name)) return;
+    const whose = application === '' ? '' : ` of ${application}`;
+    const advice = 'use "themis collection import", or an empty store';
+    throw wrong(`would break the collection ${name}${whose}: ${advice}`);
   }
 
   /** The input cannot be read twice, so a write is repeated only while its parts are in memory. */

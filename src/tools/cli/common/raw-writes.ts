@@ -1,6 +1,11 @@
 /** Keeps the commands that write single keys from breaking a collection. */
 import type { Themis } from '../../../api/database/index.js';
-import { collectionOf, isRecordKey, UntypedCollection } from '../../../modules/collection/index.js';
+import {
+  placeOf,
+  prefixOfApplication,
+  readDefinitions,
+  UntypedCollection,
+} from '../../../modules/collection/index.js';
 import { type ThemisError, usageError } from '../../../runtime/base/index.js';
 import type { CommandContext } from './command.js';
 import { asBytes } from './with-store.js';
@@ -23,13 +28,20 @@ export async function deleteRaw(
 ): Promise<void> {
   const collection = await ownerOfKey(context, store, key);
   if (collection === null) await store.del(key, { ...asBytes, signal: context.signal });
-  else if (isRecordKey(key)) await collection.delete(key);
+  else if (placeOf(key).isRecord) await collection.delete(key);
   else throw wouldBreak(collection, 'delete');
 }
 
+/** Throws THEMIS_USAGE for a collection of an application, which only `--sublevel` reaches. */
 async function ownerOfKey(context: CommandContext, store: Themis, key: Buffer) {
-  const name = collectionOf(key);
-  return name === undefined ? null : await UntypedCollection.find(store, name, context);
+  const { application, collection } = placeOf(key);
+  if (collection === undefined) return null;
+  if (application === '') return await UntypedCollection.find(store, collection, context);
+  const defined = await readDefinitions(store, prefixOfApplication(application));
+  if (!defined.has(collection)) return null;
+  const sublevel = [context.settings.text('sublevel') ?? [], application].flat().join('/');
+  const advice = `use "themis collection" with --sublevel ${sublevel}`;
+  throw usageError(`that would break the collection ${collection}; ${advice}`);
 }
 
 function wouldBreak({ name }: UntypedCollection, verb: string): ThemisError {

@@ -1,9 +1,10 @@
 /** The CBOR values of queues, for `themis scan` and `get`. */
+import { placeOf } from '../../../modules/collection/index.js';
 import { cborEncoding } from '../../../modules/common/index.js';
-import { latin1, toTagged } from '../../../runtime/base/index.js';
+import { toTagged } from '../../../runtime/base/index.js';
 
 export function isJobKey(key: Uint8Array): boolean {
-  return /^!\$\$queue\{[#%-~]+\}!!(?:data|failed)!/.test(latin1(key.subarray(0, 128)));
+  return /^!\$\$queue\{[#%-~]+\}!!(?:data|failed)!/.test(placeOf(key).ownKey);
 }
 
 /** Tagged JSON; null for an entry that no queue has written. */
