@@ -35,6 +35,8 @@ test('every form of a table gives the same records', async () => {
     [`sep=;\nOrders, all;\n\n${csv(';')}\n;\n`],
     [`${csv('|', '|\r')}|`],
     [csv(', ')],
+    [csv(',').replace('id', 'ID')],
+    ['id,note\n01,"é€ \\"}, ;\n\\\\"\n02,""\n', '--quoting escaped'],
     [csv(',', '\r\n').replace('\r', '')],
     [csv('~'), '--delimiter ~'],
     ['id\tnote\n01\té€ "}, ;\\n\\\\\n02\t\n', '--quoting backslash'],
@@ -158,7 +160,10 @@ test("MongoDB's values arrive as values, or are refused", async () => {
       [{ $binary: { base64: 'AQ==', subType: '00' } }, { $binary: 'Ag==', $type: '00' }],
       [Buffer.of(1), Buffer.of(2)],
     ],
-    [{ $$oid: 'a field' }, { $oid: 'a field' }],
+    [
+      { $: 1, $$: 2, $$oid: 3 },
+      { $: 1, $$: 2, $$oid: 3 },
+    ],
     [{ $date: '2023-02-30T00:00:00Z' }, /no valid \$date/],
     [{ $timestamp: { t: 1, i: 1 } }, /MongoDB/],
     [{ $numberInt: '' }, /MongoDB/],
@@ -182,8 +187,12 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['[{"id":1},{}]', /line 1, record 2/, 1],
     ['{"id":1,"":{"id":"\\"id\\":}"}}\n{"id":2,"v":"","id":3}', /line 2: .*"id" stands twice/, 1],
     ['id,v,v\n1,a,b', /two columns/, 0],
-    ['ID,v\n1,a', /header that names id/, 0],
-    ['ID,language\n1,en\n2,id\n3,de', /header that names id/, 0],
+    ['id,v\n1,a\n2,"b\n3,c\n4,5"', /line 3 to line 5: .*look like rows.*--quoting double/, 1],
+    ['id,v\n1,a\n2,"3\\" wide"', /line 3: .*--quoting escaped/, 1],
+    ['{"id":1}\n{"id":2,"v":99999999999999.99}', /line 2: .*v:string.*v:number/, 1],
+    ['{"id":1,"v":41808350290109490}', /line 1: .*v:bigint/, 0],
+    [',id\n0,1\nMonday,2', /line 3: column 1 has a value/, 1],
+    ['key,language\n1,en\n2,id\n3,de', /header that names id/, 0],
     ['PK\x03\x04', /workbook/, 0],
     ['\n', /empty/, 0],
   ];
@@ -244,7 +253,10 @@ test('the text of a refused row never replaces a record', async () => {
   ];
   for (const [row, ids, note] of rows) {
     const input = `id,v,d\n1,real,\n${row}\n3,c,\n`;
-    const { exit, err, records } = await imported(input, '--types d:date --skip-invalid');
+    const { exit, err, records } = await imported(
+      input,
+      '--types d:date --skip-invalid --quoting double',
+    );
     assert.ok(note.test(err), `${input}: ${err}`);
     assert.equal(
       [exit, records.map(({ id }) => id).join(' '), records[0]?.['v']],
@@ -274,16 +286,22 @@ test('a value that may have changed is stored with a warning', async () => {
   const berlin = '--types v:date --time-zone Europe/Berlin';
   const rows: [input: string, flags: string, stored: unknown, note: RegExp][] = [
     ['id,v\n1,"a\n2,b"', '--quoting double', 'a\n2,b', merged],
-    ['id,v\n"1,1","a\n2,b"', '', 'a\n2,b', merged],
-    ['id,u,v\n1,x,"S, J\n2,a,b\nend"', '', 'S, J\n2,a,b\nend', merged],
+    ['id,v\n"1,1","a\n2,b"', '--quoting double', 'a\n2,b', merged],
+    ['id,u,v\n1,x,"S, J\n2,a,b\nend"', '--quoting double', 'S, J\n2,a,b\nend', merged],
     ['v\tid\n"a\nb"\t1', '', 'a\nb', merged],
     ['id,u,v\n1,x,"a, b\nc, d"', '', 'a, b\nc, d', /^$/],
     ['id\tv\n1\\\n2\tb', '--quoting backslash', 'b', /look like rows; a backslash/],
     ['id,v\n1,99999999999999.99', '--types v:number', 99999999999999.98, /v was rounded/],
     ['id,v\n1,0.10000000000000001', '--types v:number', 0.1, /^$/],
-    ['{"id":1,"v":99999999999999.99}', '', 99999999999999.98, /rounded/],
+    ['{"id":1,"v":99999999999999.99}', '--types v:number', 99999999999999.98, /rounded/],
     ['{"id":1,"v":19.989999999999998436}', '', 19.99, /^$/],
-    [large, '', Number(41808350290109490n), /^line 1: .*rounded.*bigint/],
+    [large, '--types v:number', Number(41808350290109490n), /^line 1: .*rounded/],
+    [`id,v\n1,1${'0'.repeat(23)}`, '--types v:jsonb', 1e23, /^$/],
+    [',id,v\n0,1,a', '', 'a', /first column were left out/],
+    ['\tid\n0\t1', '', undefined, /first column were left out/],
+    ['{"id":1,"v":2,"$records":1}', '', 2, /^$/],
+    [exported('{"id":1,"v":{"$$oid":1}}'), '', { $oid: 1 }, /^$/],
+    ['id,v\n1,\x8cc', '--charset windows-949', '똠', /^$/],
     [large, '--types v:bigint', 41808350290109490n, /^$/],
     [exported(large), '', Number(41808350290109490n), /^$/],
     ['id,v\n1,"{""$set"":[1,1]}"', '--types v:json', new Set([1]), /type jsonb/],
@@ -296,7 +314,8 @@ test('a value that may have changed is stored with a warning', async () => {
     ['id,v\n1,a\n\n"",""\n" ", \n', '', 'a', /^line 4, line 5: skipped/],
   ];
   for (const [input, flags, stored, note] of rows) {
-    const { exit, err, records } = await imported(input, flags);
+    const bytes = flags.startsWith('--charset') ? Buffer.from(input, 'latin1') : input;
+    const { exit, err, records } = await imported(bytes, flags);
     assert.ok(note.test(err), `${input}: ${err}`);
     deepStrictEqual([exit, records.map(({ v }) => v)], [0, [stored]]);
   }

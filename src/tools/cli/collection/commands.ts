@@ -223,8 +223,8 @@ const importLines = dataCommand(
       {
         key: 'quoting',
         kind: 'choice',
-        choices: ['double', 'none', 'backslash'],
-        description: 'of CSV; PostgreSQL and MySQL dump with backslash',
+        choices: ['double', 'escaped', 'none', 'backslash'],
+        description: 'of CSV; Spark: escaped; dumps of SQL: backslash',
         defaultText: 'double',
       },
       {

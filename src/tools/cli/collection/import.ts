@@ -26,7 +26,7 @@ import {
 } from './import-target.js';
 import { CsvTable } from './input/csv-table.js';
 import { FieldTypes } from './input/field-types.js';
-import { longIntegerAdvice, parseRecord } from './input/json-record.js';
+import { type LongNumbers, longIntegerAdvice, parseRecord } from './input/json-record.js';
 import { jsonTexts } from './input/json-texts.js';
 import { asUtf8, type InputChunks, peek, recordTextBytesMax } from './input/utf8-input.js';
 import type { TypeMismatch } from './sorted-types.js';
@@ -41,9 +41,6 @@ interface RunningImport extends TargetAccess {
 const jsonStart = /^\s*(?:\[\s*[{\]]|\{\s*["}])/;
 /** Valid CSV has no such line, since it doubles the quotes in a cell. */
 const jsonLine = /^\{ *"[^"\t\n][^\t\n]*\}\r?$/m;
-
-const roundedNumber =
-  'a number was rounded; to keep its digits, give its field the type bigint or string with --types';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { words, settings, terminal, environment } = context;
@@ -128,12 +125,17 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
     const parsed = await batches.unlessInvalid(location, () => {
       if (line.kind === 'unreadable') throw usageError(`the line ${line.fault}`);
       const doubt = (text: string) => batches.doubt(location, text);
-      const found = parseRecord(line.text, conversions, {
+      const long: LongNumbers = {
         isKept: (path) => types.takesDigits(path),
         advice: longIntegerAdvice,
-        // The digits of an export identify the number that was stored.
-        onRounded: () => isExport || doubt(roundedNumber),
-      });
+        onRounded: (path, digits) => {
+          // The digits of an export identify the number that was stored.
+          if (isExport) return;
+          if (types.typeOf(path) !== 'number') throw wouldRound(path, digits);
+          doubt(`${path} was rounded to the digits of a number`);
+        },
+      };
+      const found = parseRecord(line.text, { isEscaped: isExport, conversions, long });
       const record = types.applyTo(found.record, { dialect: null, doubt });
       return { ...found, record, characters: line.text.length };
     });
@@ -218,6 +220,11 @@ async function add(
   for (const one of mismatches) batches.doubt(location, `${mismatchText(one)}; types sort apart`);
   await batches.add(target.collection, imported);
   return target;
+}
+
+function wouldRound(path: string, digits: string): ThemisError {
+  const advice = `add ${path}:string or ${path}:bigint to --types, or ${path}:number to round it`;
+  return usageError(`${digits} is too long for a number; ${advice}`);
 }
 
 function mismatchText({ field, given, wanted }: TypeMismatch): string {

@@ -24,7 +24,9 @@ export function get(context: CommandContext): Promise<void> {
 }
 
 export async function put(context: CommandContext): Promise<Answer> {
-  const { record, expiresMs } = parseRecord(context.words[1] ?? (await pipedRecord(context)));
+  const { record, expiresMs } = parseRecord(context.words[1] ?? (await pipedRecord(context)), {
+    isEscaped: true,
+  });
   const ttlMs = context.settings.number('ttlMs') ?? undefined;
   const given = ttlMs === undefined ? { record, expiresMs } : { record };
   const replaced = await withStore(context, async (store) => {

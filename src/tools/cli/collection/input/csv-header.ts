@@ -1,7 +1,14 @@
 /** The header of CSV is the first row that names all fields of the key. It decides the delimiter. */
 import { isUtf8 } from 'node:buffer';
 import { usageError } from '../../../../runtime/base/index.js';
-import { type CsvDialect, type CsvRow, CsvRows, lineBreakFor, type Quoting } from './csv-rows.js';
+import {
+  type CsvDialect,
+  type CsvRow,
+  CsvRows,
+  hasQuotes,
+  lineBreakFor,
+  type Quoting,
+} from './csv-rows.js';
 import { charsetAdvice } from './utf8-input.js';
 
 export interface CsvHeader {
@@ -28,15 +35,17 @@ export function findHeader(
     throw usageError('--delimiter needs one ASCII character');
   const text = head.toString('latin1');
   const lineBreak = lineBreakFor(quoting, text);
-  const usual = usualDelimiters[quoting === 'double' ? 'quoted' : 'bare'];
+  const usual = usualDelimiters[hasQuotes(quoting) ? 'quoted' : 'bare'];
   const tables = (given === null ? usual : [given]).map((delimiter) => {
     const splitter = new CsvRows({ delimiter, isSpaced: delimiter !== ' ', quoting, lineBreak });
     return { delimiter, rows: [...splitter.split(text, true)] };
   });
   for (let titleRows = 0; titleRows < headerRowMax; titleRows++) {
-    for (const { delimiter, rows } of tables) {
+    // With another delimiter, a tab beside the only name would pass for a space.
+    const widthOf = ({ rows }: (typeof tables)[number]) => rows[titleRows]?.cells.length ?? 0;
+    for (const { delimiter, rows } of tables.toSorted((a, b) => widthOf(b) - widthOf(a))) {
       const row = rows[titleRows];
-      const columns = row?.cells.map((cell) => decodedCell(cell).trim()) ?? [];
+      const columns = spelledAsKey(row?.cells.map((cell) => decodedCell(cell).trim()) ?? [], key);
       if (row === undefined || !key.every((field) => columns.includes(field))) continue;
       // Below a full row, this is a record that happens to have the name of the key.
       const full = Math.max(2, filledCells(row));
@@ -49,6 +58,15 @@ export function findHeader(
   throw usageError(
     `the input is neither JSON nor CSV with a header that names ${key.join(' and ')}; it begins with ${first}`,
   );
+}
+
+/** A column `ID` is the field `id` of the key, unless another column is. */
+function spelledAsKey(columns: readonly string[], key: readonly string[]): string[] {
+  const lacking = key.filter((field) => !columns.includes(field));
+  return columns.map((name) => {
+    if (key.includes(name)) return name;
+    return lacking.find((field) => field.toLowerCase() === name.toLowerCase()) ?? name;
+  });
 }
 
 function checkedHeader(header: CsvHeader): CsvHeader {

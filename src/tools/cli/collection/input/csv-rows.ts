@@ -9,8 +9,15 @@
  */
 import { recordTextBytesMax } from './utf8-input.js';
 
-/** `double` is RFC 4180. `backslash` is the text format of PostgreSQL and MySQL. */
-export type Quoting = 'double' | 'none' | 'backslash';
+/**
+ * `double` is RFC 4180, and `escaped` the same with `\"` for a quote, as Spark writes it.
+ * `backslash` is the text format of PostgreSQL and MySQL.
+ */
+export type Quoting = 'double' | 'escaped' | 'none' | 'backslash';
+
+export function hasQuotes(quoting: Quoting): boolean {
+  return quoting === 'double' || quoting === 'escaped';
+}
 
 export interface CsvDialect {
   readonly delimiter: string;
@@ -56,7 +63,9 @@ type RowScan =
 const anyLineBreak = /\r\n?|\n/;
 export const plainQuotesAdvice = 'if quotes are plain characters, add --quoting none or backslash';
 
-const strayQuote = `a cell with a quote must be in quotes, and double its own; ${plainQuotesAdvice}`;
+const strayQuote =
+  'a cell with a quote must be in quotes, and double its own; add --quoting escaped if a ' +
+  `backslash precedes them; ${plainQuotesAdvice}`;
 const openQuote = `a quote never ends; ${plainQuotesAdvice}`;
 const tooLong: RowScan = {
   kind: 'broken',
@@ -65,7 +74,7 @@ const tooLong: RowScan = {
 };
 const anyShape: TableShape = { headerLine: 0, faultOfLines: () => null };
 const incomplete: RowScan = { kind: 'incomplete' };
-const specialCharacters = { double: '"', none: '', backslash: '\\\\' };
+const specialCharacters = { double: '"', escaped: '"', none: '', backslash: '\\\\' };
 
 /**
  * Double quoting puts a carriage return of a value in quotes, so any line break may end a row. The
@@ -73,7 +82,7 @@ const specialCharacters = { double: '"', none: '', backslash: '\\\\' };
  */
 export function lineBreakFor(quoting: Quoting, start: string): RegExp {
   const [first] = anyLineBreak.exec(start) ?? [];
-  if (quoting === 'double' || first === '\r') return anyLineBreak;
+  if (hasQuotes(quoting) || first === '\r') return anyLineBreak;
   return first === '\r\n' ? /\r?\n/ : /\n/;
 }
 
@@ -163,12 +172,12 @@ export class CsvRows {
     let fault: string | null = null;
     for (let start = from; ;) {
       let end: number;
-      if (quoting === 'double' && text[start] === '"') {
-        end = afterClosingQuote(text, start);
+      if (hasQuotes(quoting) && text[start] === '"') {
+        end = afterClosingQuote(text, start, quoting);
         if (end < 0 && !isLast) return incomplete;
         if (end < 0) return { kind: 'broken', fault: fault ?? openQuote, end: Infinity };
         row.quoted.push(row.cells.length);
-        row.cells.push(text.slice(start + 1, end - 1).replaceAll('""', '"'));
+        row.cells.push(unquoted(text.slice(start + 1, end - 1), quoting));
       } else {
         end = this.#plainCellEnd(text, start);
         row.cells.push(text.slice(start, end));
@@ -207,8 +216,14 @@ function afterBreak(text: string, at: number): number {
 }
 
 /** -1 if the text has no closing quote. */
-function afterClosingQuote(text: string, opening: number): number {
-  let quote = text.indexOf('"', opening + 1);
-  while (quote >= 0 && text[quote + 1] === '"') quote = text.indexOf('"', quote + 2);
-  return quote < 0 ? -1 : quote + 1;
+function afterClosingQuote(text: string, opening: number, quoting: Quoting): number {
+  const special = quoting === 'escaped' ? /["\\]/g : /"/g;
+  let at = find(special, text, opening + 1);
+  while (text[at] === '\\' || (quoting === 'double' && text.startsWith('""', at)))
+    at = find(special, text, at + 2);
+  return at < text.length ? at + 1 : -1;
+}
+
+function unquoted(cell: string, quoting: Quoting): string {
+  return quoting === 'escaped' ? cell.replace(/\\(["\\\n])/g, '$1') : cell.replaceAll('""', '"');
 }

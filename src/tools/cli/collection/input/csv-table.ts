@@ -1,8 +1,8 @@
 /**
  * Turns the rows of CSV into records, as spreadsheets and databases mean them.
  *
- * Invariant: a cell never swallows a line that is a row of this table without a warning or a
- * refusal.
+ * Invariant: a cell never swallows a line that is a row of this table, unless the user has
+ * stated the quoting; then it gets a warning.
  */
 import { bufferOf, usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
@@ -40,6 +40,7 @@ export class CsvTable {
   readonly #linesAdvice: string;
   /** Null without `--null`. */
   readonly #nulls: readonly string[] | null;
+  readonly #isQuotingStated: boolean;
   /** The user has named no quoting, and the file may have none. */
   readonly #mayLackQuoting: boolean;
 
@@ -65,8 +66,9 @@ export class CsvTable {
         ? 'a backslash at the end of a line continues it; if it is a plain character, use --quoting none'
         : plainQuotesAdvice;
     this.#nulls = settings.text('null')?.split(',') ?? null;
+    this.#isQuotingStated = settings.text('quoting') !== null;
     this.#mayLackQuoting =
-      settings.text('quoting') === null &&
+      !this.#isQuotingStated &&
       dumpDelimiters.includes(header.dialect.delimiter) &&
       header.row.quoted.length === 0;
     if (this.#swallowsRow(header.row)) reading.doubt(`${mergedRows}; ${this.#linesAdvice}`);
@@ -106,15 +108,18 @@ export class CsvTable {
     const fault = row.fault ?? this.#faultOfLength(cells.length);
     if (fault !== null) throw usageError(fault);
     const swallowsRow = this.#swallowsRow(row);
-    if (swallowsRow && this.#mayLackQuoting && cells.join('').includes(dialect.delimiter))
+    if (swallowsRow && !this.#isQuotingStated && cells.join('').includes(dialect.delimiter))
       throw usageError(`${mergedRows}; ${plainQuotesAdvice}, else --quoting double`);
-    if (cells.every((cell, at) => decodedCell(cell).trim() === columns[at]))
+    if (cells.every((cell, at) => cell.trim() === this.header.row.cells[at]?.trim()))
       throw usageError('the row repeats the header');
     const fields = cells.flatMap((_, at) => {
       const name = columns[at] as string;
       const value = this.#value(row, at, name, doubt);
       const isEmpty = (value ?? '').trim() === '';
-      if (name === '' && !isEmpty)
+      // pandas and R number the rows in a first column without a name.
+      const isRowNumber = name === '' && at === 0 && /^\d+$/.test(value ?? '');
+      if (isRowNumber) doubt('the numbers in the first column were left out; name it to keep them');
+      else if (name === '' && !isEmpty)
         throw usageError(`column ${at + 1} has a value; give it a name in the header`);
       if (isEmpty && this.#reading.key.includes(name)) throw usageError(`the key ${name} is empty`);
       return name === '' ? [] : [[name, value] as const];

@@ -1,7 +1,7 @@
 /** Parses a record from tagged JSON, or from MongoDB's Extended JSON of versions 1 and 2. */
 import type { ExportedDefinition } from '../../../../modules/collection/index.js';
 import { fromTagged, messageOf, toTagged, usageError } from '../../../../runtime/base/index.js';
-import { isWhole, keepsDigits } from './number-digits.js';
+import { isShortest, isWhole, keepsDigits } from './number-digits.js';
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -17,7 +17,8 @@ export interface ParsedRecord {
 export interface LongNumbers {
   /** Whether the field at a path takes them as strings. */
   readonly isKept: (path: string) => boolean;
-  readonly onRounded: () => void;
+  /** May refuse the number. */
+  readonly onRounded: (path: string, digits: string) => void;
   /** The way out for an integer that is refused. */
   readonly advice: (digits: string) => string;
 }
@@ -28,7 +29,10 @@ export function longIntegerAdvice(digits: string): string {
 
 const noneKept: LongNumbers = {
   isKept: () => false,
-  onRounded: () => {},
+  onRounded: (_, digits) => {
+    if (!isShortest(digits))
+      throw usageError(`${digits} is too long for a number; round it, or put it in quotes`);
+  },
   advice: longIntegerAdvice,
 };
 const mongoTag =
@@ -36,21 +40,25 @@ const mongoTag =
 /** Above the depth of any record with its tags, and far below that of the stack. */
 const depthMax = 256;
 
-/** Adds a sentence to `conversions` for each type that MongoDB has and JavaScript lacks. */
-export function parseRecord(
-  text: string,
-  conversions = new Set<string>(),
-  long = noneKept,
-): ParsedRecord {
-  const json = parsePlainJson(text, long);
+export interface RecordReading {
+  /** Only what Themis has printed has a further `$` before each name that begins with one. */
+  readonly isEscaped: boolean;
+  /** Gets a sentence for each type that MongoDB has and JavaScript lacks. */
+  readonly conversions?: Set<string>;
+  readonly long?: LongNumbers;
+}
+
+export function parseRecord(text: string, reading: RecordReading): ParsedRecord {
+  const json = parsePlainJson(text, reading.long ?? noneKept);
   if (!isObject(json)) throw usageError('a record is a JSON object, such as {"id": 7}');
   refuseRepeatedField(text);
-  const { $collection, $records, $expiresMs, ...fields } = json;
+  const { $expiresMs, ...fields } = json;
+  const alone = Object.keys(json).length === 1 ? json : {};
   return {
-    record: Object(fromTagged(retagged(fields, conversions, 0))),
+    record: Object(fromTagged(retagged(fields, reading, 0))),
     expiresMs: $expiresMs as number | undefined,
-    definition: $collection as ExportedDefinition | undefined,
-    total: $records,
+    definition: alone['$collection'] as ExportedDefinition | undefined,
+    total: reading.isEscaped ? alone['$records'] : undefined,
   };
 }
 
@@ -72,7 +80,7 @@ function refuseRepeatedField(text: string): void {
 }
 
 export function parseJson(text: string): unknown {
-  return fromTagged(retagged(parsePlainJson(text, noneKept), new Set(), 0));
+  return fromTagged(retagged(parsePlainJson(text, noneKept), { isEscaped: false }, 0));
 }
 
 /** Knows no tags. Throws THEMIS_USAGE. */
@@ -117,11 +125,12 @@ function withLongNumbers(
   if (isObject(json))
     return Object.fromEntries(Object.entries(json).map(([name, one]) => [name, inner(one, name)]));
   if (typeof json !== 'number' || typeof quoted !== 'string') return json;
-  if (long.isKept(path.filter((step) => step !== null).join('.'))) return quoted;
+  const field = path.filter((step) => step !== null).join('.');
+  if (long.isKept(field)) return quoted;
   // Two ids could become one. But JavaScript itself writes a large number with rounded digits.
-  if (isWhole(quoted) && String(json) !== quoted)
+  if (isWhole(quoted) && !isShortest(quoted))
     throw usageError(`${quoted} is too long for a number; ${long.advice(quoted)}`);
-  if (!keepsDigits(quoted)) long.onRounded();
+  if (!keepsDigits(quoted)) long.onRounded(field, quoted);
   return json;
 }
 
@@ -130,16 +139,18 @@ function isObject(json: unknown): json is JsonObject {
 }
 
 /** Replaces MongoDB's tags by those of Themis. An export of Themis escapes fields of those names. */
-function retagged(json: unknown, conversions: Set<string>, depth: number): unknown {
+function retagged(json: unknown, reading: RecordReading, depth: number): unknown {
   if (depth > depthMax) throw usageError('the JSON is nested too deeply');
-  if (Array.isArray(json)) return json.map((one) => retagged(one, conversions, depth + 1));
+  if (Array.isArray(json)) return json.map((one) => retagged(one, reading, depth + 1));
   if (!isObject(json)) return json;
   const names = Object.keys(json);
   const tag = names.find((name) => mongoTag.test(name));
   const isWrapper = tag !== undefined && names.every((name) => name.startsWith('$'));
-  if (isWrapper) return fromMongo(tag, json[tag], conversions);
+  if (isWrapper) return fromMongo(tag, json[tag], reading.conversions);
+  const escaped = (name: string) =>
+    reading.isEscaped || !name.startsWith('$$') ? name : `$${name}`;
   const fields = Object.fromEntries(
-    names.map((name) => [name, retagged(json[name], conversions, depth + 1)]),
+    names.map((name) => [escaped(name), retagged(json[name], reading, depth + 1)]),
   );
   const { $date } = fields;
   return names.length === 1 && typeof $date === 'number'
@@ -147,17 +158,17 @@ function retagged(json: unknown, conversions: Set<string>, depth: number): unkno
     : fields;
 }
 
-function fromMongo(tag: string, content: unknown, conversions: Set<string>): unknown {
+function fromMongo(tag: string, content: unknown, conversions?: Set<string>): unknown {
   if (tag === '$binary')
     return { $bytes: isObject(content) ? (content['base64'] ?? null) : content };
   if (['$oid', '$uuid', '$symbol', '$numberDecimal'].includes(tag) && typeof content === 'string') {
-    conversions.add(`${tag} was read as a string`);
+    conversions?.add(`${tag} was read as a string`);
     return content;
   }
   const text = typeof content === 'object' ? '' : String(content);
   if (['$numberInt', '$numberLong'].includes(tag) && /^-?\d+$/.test(text)) {
     if (Number.isSafeInteger(Number(text))) return Number(text);
-    conversions.add(
+    conversions?.add(
       `${tag} was read as a bigint beyond 2^53, else as a number; --types unifies that`,
     );
     return { $bigint: text };

@@ -35,23 +35,23 @@ export async function peek(
 
 /** A byte order mark goes before `charset`. UTF-8 stays unchecked, so that its reader names the line. */
 export async function asUtf8(input: InputChunks, charset: string | null): Promise<InputChunks> {
-  const given = decoderFor(charset ?? 'utf-8');
+  const given = encodingNamed(charset ?? 'utf-8');
   const { head, chunks } = await peek(input, ({ length }) => length >= 4);
   const start = head.toString('hex', 0, 4);
   if (packedStart.test(start))
     throw usageError('the input is a workbook or compressed; save it as CSV, or unpack it');
   const [mark = '', marked] =
     Object.entries(byteOrderMarks).find(([hex]) => start.startsWith(hex)) ?? [];
-  const decoder = marked === undefined ? given : decoderFor(marked);
-  if (decoder.encoding !== 'utf-8') return transcoded(chunks, decoder);
+  const encoding = marked ?? given;
+  if (encoding !== 'utf-8') return transcoded(chunks, encoding);
   if (head.subarray(0, 4).includes(0))
     throw usageError('the input is no UTF-8; for UTF-16, give --charset utf-16le');
   return withoutStart(chunks, mark.length / 2);
 }
 
-function decoderFor(charset: string): TextDecoder {
+function encodingNamed(charset: string): string {
   try {
-    return new TextDecoder(charset, { fatal: true });
+    return new TextDecoder(charset).encoding;
   } catch {
     throw usageError(`--charset ${charset} is unknown; give one such as windows-1252 or shift_jis`);
   }
@@ -69,14 +69,16 @@ async function* withoutStart(chunks: InputChunks, bytes: number): InputChunks {
  * After the first invalid sequence, each replacement character becomes a byte that is invalid in
  * UTF-8. So the reader names the line, and can go on after it.
  */
-async function* transcoded(chunks: InputChunks, strict: TextDecoder): InputChunks {
-  const lenient = new TextDecoder(strict.encoding);
+async function* transcoded(chunks: InputChunks, encoding: string): InputChunks {
+  // The code pages of Node.js lack characters, such as most syllables of windows-949.
+  const { getDecoder } = await import('iconv-lite');
+  const [lenient, strict] = [getDecoder(encoding), getDecoder(encoding, { fatal: true })];
   let isValid = true;
   const decode = (chunk?: Uint8Array): Buffer => {
-    const options = { stream: chunk !== undefined };
-    const bytes = Buffer.from(lenient.decode(chunk, options));
+    const textOf = (one: typeof strict) => (chunk ? one.write(chunk) : one.end()) ?? '';
+    const bytes = Buffer.from(textOf(lenient));
     try {
-      if (isValid) strict.decode(chunk, options);
+      if (isValid) textOf(strict);
     } catch {
       isValid = false;
     }
