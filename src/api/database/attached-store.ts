@@ -94,7 +94,7 @@ export async function attachedStore(folder: string): Promise<PublicStore | Unatt
     const port = await connectTo(folder);
     if (port === null) return 'silent';
     caller = new Caller(port, { timers, keepAlive: keepProcessAlive });
-    const greeting = await greetOwner(caller);
+    const greeting = await greetOwner(caller, { isAttached: true });
     const { isCommand, ageMs, storeId, slots } = greeting;
     isAnswered = true;
     const restMs = limits.ownerCommandMs - ageMs;

@@ -48,6 +48,7 @@ export function runOwnerThread({ argument, port }: { argument: boolean; port: Me
 /** Invariant: a caller's pin ends with its connection only after the deadline of the drain. */
 class FolderOwner implements SharedOwner {
   readonly sharing: Sharing;
+  readonly attached = new Set<object>();
   gate: Promise<void> | null = null;
   readonly #store: PublicStore;
   readonly #job: OwnerJob;
@@ -76,6 +77,7 @@ class FolderOwner implements SharedOwner {
   }
 
   noteBusy(connection: object, isOwn: boolean): void {
+    if (this.attached.size > 0) return;
     const reports = (this.#reports.get(connection) ?? 0) + 1;
     if (isOwn) this.#reports = new WeakMap();
     else this.#reports.set(connection, reports);

@@ -76,6 +76,7 @@ import { type ConnectionHold, noSyncReads, type RemoteReads } from './remote-rea
 import { begunChunks, sendChunks } from './remote-values.js';
 import type { ReadScope, StoreLink } from './store-link.js';
 import type {
+  CallerTraits,
   Greeting,
   QuestionAnswer,
   QuestionArgument,
@@ -464,8 +465,8 @@ export function requireUpgradedOwner(greeting: Greeting): void {
 }
 
 /** Closes the connection and throws THEMIS_DEADLINE_EXCEEDED if the owner does not answer. */
-export function greetOwner(caller: Caller, isReader = false): Promise<Greeting> {
-  const greeting = ask(caller, 'greet', { isReader, level: featureLevel });
+export function greetOwner(caller: Caller, traits: CallerTraits): Promise<Greeting> {
+  const greeting = ask(caller, 'greet', { ...traits, level: featureLevel });
   return within(runTimers(nodeTimers()), limits.ownerAnswerMs, greeting, (): never => {
     caller.close();
     const message = 'the process that has the store open does not answer; try again in a moment';

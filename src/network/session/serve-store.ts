@@ -82,6 +82,7 @@ export function serveStore(
     ended: () => {
       calls.close();
       removeCaller(port);
+      owner?.attached.delete(port);
     },
   });
   return () => answerer.close(new ThemisError('THEMIS_CLOSED', 'The owner has closed the store.'));

@@ -28,6 +28,12 @@ export interface Greeting {
   readonly sharing?: Sharing & { readonly version: number };
 }
 
+export interface CallerTraits {
+  readonly isReader?: boolean;
+  /** A command or a script, which cannot go on at the next owner. */
+  readonly isAttached?: boolean;
+}
+
 /** How the owner of a shared folder has opened it. */
 export interface Sharing {
   /** Differs for each open. */
@@ -41,6 +47,8 @@ export interface SharedOwner {
   readonly sharing: Sharing;
   /** While the owner is about to leave, the answer to a call that takes a pin waits for this. */
   readonly gate: Promise<void> | null;
+  /** The connections of attached callers. While there is one, an idle owner does not hand over. */
+  readonly attached: Set<object>;
   /** Called when a writer connects. True if the owner only reads, and so begins to leave. */
   yieldsToWriter(): boolean;
   noteBusy(connection: object, isOwn: boolean): void;
@@ -58,7 +66,7 @@ type QuestionHandler = (
 export const questions = {
   greet: async (
     store,
-    { isReader, level = 0 }: { isReader?: boolean; level?: number },
+    { isReader, isAttached, level = 0 }: CallerTraits & { level?: number },
     { port, owner },
   ): Promise<Greeting> => {
     const { storeId } = store.watches;
@@ -71,6 +79,7 @@ export const questions = {
       const message = `Process ${process.pid} shares the store with a later Themis. Upgrade this program.`;
       throw new ThemisError('THEMIS_UPGRADE_NEEDED', message);
     }
+    if (isAttached === true) owner.attached.add(port);
     const { version } = await store.changes({});
     // The handles of every release wait for the end of a command.
     const isCommand = isReader !== true && owner.yieldsToWriter();

@@ -7,7 +7,14 @@ import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/inde
 import { joinedStores, type Lineage } from '../lineage.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
-import { type Branch, chooseBranch, hasData, readBranches, recordSuccessor } from './branches.js';
+import {
+  type Branch,
+  chooseBranch,
+  hasData,
+  originalOf,
+  readBranches,
+  recordSuccessor,
+} from './branches.js';
 import { listNotes } from './large-values.js';
 import { ArchiveMoment, type ReplayListener } from './moment.js';
 import { handOver } from './ownership.js';
@@ -72,7 +79,8 @@ export async function restorePointAt(
 ): Promise<RestorePoint> {
   const branches = await readBranches(whole);
   const wanted = { atMs: chosenMs, name: choice.branch, nowMs: clock.wallMs() };
-  const { archive, contents } = chooseBranch(branches, wanted);
+  const followed = chooseBranch(branches, wanted);
+  const { archive, contents } = takesOver ? originalOf(followed, branches) : followed;
   const wantedMs = chosenMs ?? (contents.isEndDamaged ? null : restoredMsOf(contents));
   const chosen = spanAt(archive.location, contents, wantedMs, allowsGap);
   const head = must(contents.head, 'a span has segments');

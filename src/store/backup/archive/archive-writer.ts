@@ -434,16 +434,17 @@ export class ArchiveWriter {
     const isRecovered =
       floorOf(floor) > floorIn(head.header) && head.header.timeMs <= floorSetMs(floor);
     // A copy with every write may be the moved store. The parent's next segment disproves that.
-    const succeeds = isRecovered || standing !== 'diverges';
-    const replaces = succeeds ? { [parent.name]: head.fingerprint } : undefined;
+    const isCopy = !isRecovered && standing !== 'diverges';
+    const replaces = isRecovered || isCopy ? { [parent.name]: head.fingerprint } : undefined;
     // A store that a later writer has displaced is not the copy, even if it has written nothing.
     const isElder = this.#hasWritten && head.header.writer !== this.#predecessor;
     const points = isElder
       ? undefined
       : ((await histories.shippedPoints(parent)) ?? record?.points);
-    const { timeMs, retentionMs } = head.header;
+    const { timeMs, retentionMs, fork } = head.header;
+    const origin = { replaces, inherited: { ...fork?.inherited, ...fork?.replaces }, isCopy };
     const branch = childName(parent, logs, head);
-    await recordBranch(logs, parent, { branch, replaces, points, timeMs, retentionMs });
+    await recordBranch(logs, parent, { branch, ...origin, points, timeMs, retentionMs });
     const message =
       `The archive ${parent.location} has a history that this store does not continue, as after ` +
       `a copy, a move or a rollback. The store archives in the new branch ${branch}.`;

@@ -19,10 +19,9 @@ import { type ArchiveSegment, type Fork, seemsRunning } from './segments.js';
 import { type ArchiveContents, readContents, timeText } from './spans.js';
 import { pauseMsMax } from './timeline.js';
 
-export interface BranchRecord {
+export interface BranchRecord extends Pick<Fork, 'inherited' | 'isCopy' | 'rolledBackToMs'> {
   readonly branch: string;
   readonly replaces?: Fork['replaces'] | undefined;
-  readonly rolledBackToMs?: Fork['rolledBackToMs'];
   /** The time of the restore, or the end of the branch that the store has left. */
   readonly timeMs?: number;
   readonly retentionMs?: number | undefined;
@@ -94,30 +93,37 @@ function endsOf(branches: readonly Branch[]): Fork['replaces'] {
 
 /**
  * `replaced`: a restored or moved store has succeeded them, and their stores have not run since.
+ * `spent`: of those, the ones whose successor has written, and so is not just a look at the data.
  * `untouched`: they replace none, and have no write of their own.
- * `unfinished`: successors without a base.
+ * `unfinished`: they have no base, and a history that the other branches contradict.
  */
 function retiredAmong(branches: readonly Branch[], nowMs: number) {
   const ends = endsOf(branches);
   const running = branches.flatMap(({ archive, contents: { head } }) => {
     return head !== null && seemsRunning(head, nowMs, limits.archiveSilenceMs) ? archive.name : [];
   });
-  const [replaced, untouched] = [new Set<string>(), new Set<string>()];
+  const [replaced, spent, untouched] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const unfinished: Branch[] = [];
   for (const branch of branches) {
     const fork = branch.contents.head?.header.fork;
-    const claims = Object.entries(fork?.replaces ?? {});
+    if (fork === undefined) continue;
     // An idle store adds its next segment only after a while.
-    const mayRun = (name: string): boolean => !fork?.isUntouched && running.includes(name);
-    const isSuccessor =
-      claims.length > 0 &&
-      claims.every(([name, end]) => (ends[name] ?? end) === end && !mayRun(name));
-    if (!isSuccessor) {
-      if (fork?.isUntouched) untouched.add(branch.archive.name);
-    } else if (branch.contents.spans.length === 0) unfinished.push(branch);
-    else for (const [name] of claims) replaced.add(name);
+    const mayRun = (name: string): boolean => !fork.isUntouched && running.includes(name);
+    const namesIfUnchanged = (claims: Fork['replaces'] = {}): string[] => {
+      const names = Object.keys(claims);
+      const isUnchanged = (name: string) => (ends[name] ?? claims[name]) === claims[name];
+      return names.every((name) => isUnchanged(name) && !mayRun(name)) ? names : [];
+    };
+    const succeeded = namesIfUnchanged(fork.replaces);
+    if (succeeded.length === 0 && fork.isUntouched) untouched.add(branch.archive.name);
+    else if (branch.contents.spans.length > 0) {
+      for (const name of [...succeeded, ...namesIfUnchanged(fork.inherited)]) {
+        replaced.add(name);
+        if (!fork.isUntouched) spent.add(name);
+      }
+    } else if (succeeded.length === 0 || fork.rolledBackToMs !== undefined) unfinished.push(branch);
   }
-  return { replaced, untouched, unfinished };
+  return { replaced, spent, untouched, unfinished };
 }
 
 /** A damaged branch counts: it may be the one with the newest writes. */
@@ -150,13 +156,9 @@ export function chooseBranch(all: readonly Branch[], { atMs, name, nowMs }: Bran
   }
   const timeMs = atMs ?? Number.POSITIVE_INFINITY;
   const { replaced, untouched, unfinished } = retiredAmong(all, nowMs);
-  for (const { archive, contents } of atMs === null ? unfinished : []) {
-    const backMs = contents.head?.header.fork?.rolledBackToMs;
-    if (backMs === undefined || replaced.has(archive.name)) continue;
-    const what =
-      `a store that was rolled back to ${timeText(backMs)}, and has not finished its first full ` +
-      'copy. Let that store run, or give that time as --at. Or take the history that it gave up';
-    throw new ThemisError('THEMIS_ARCHIVE_AMBIGUOUS', refusal(what, branches));
+  const lacksBase = unfinished.find((one) => !replaced.has(one.archive.name) && !hasData(one));
+  if (atMs === null && lacksBase !== undefined && branches.length > 0) {
+    throw new ThemisError('THEMIS_ARCHIVE_AMBIGUOUS', refusal(unfinishedText(lacksBase), branches));
   }
   const used = branches.filter(({ archive }) => !untouched.has(archive.name));
   const begun = used.filter(({ contents: { spans } }) => {
@@ -176,6 +178,33 @@ export function chooseBranch(all: readonly Branch[], { atMs, name, nowMs }: Bran
   return rivals[0] ?? latest[0] ?? used[0] ?? branches[0] ?? main;
 }
 
+function unfinishedText({ archive, contents: { head } }: Branch): string {
+  const { fork, folder } = must(head, 'an unfinished branch has segments').header;
+  const backMs = fork?.rolledBackToMs;
+  const [how, otherwise] =
+    backMs === undefined
+      ? ['has left its history', `delete branches/${archive.name} if it is unwanted`]
+      : [`was rolled back to ${timeText(backMs)}`, 'give that time as --at'];
+  return (
+    `a store${folder === undefined ? '' : ` in ${folder}`} that ${how}, and has not finished its ` +
+    `first full copy. Let that store run, or ${otherwise}. Or take the history that it gave up`
+  );
+}
+
+/**
+ * The branch that a container takes over. A copy that has only been read has the data of its
+ * original, which is the store to stop; and an operator may delete the branch of the copy.
+ */
+export function originalOf(chosen: Branch, all: readonly Branch[]): Branch {
+  const fork = chosen.contents.head?.header.fork;
+  if (fork?.isCopy !== true || !fork.isUntouched) return chosen;
+  const original = all.find(({ archive, contents: { head, spans, damage } }) => {
+    const isSound = spans.length > 0 && damage === null;
+    return isSound && head !== null && fork.replaces[archive.name] === head.fingerprint;
+  });
+  return original === undefined ? chosen : originalOf(original, all);
+}
+
 export function branchText({ archive, contents: { head, spans } }: Branch): string {
   const [first, last] = [spans[0], spans.at(-1)];
   if (!head || !first || !last) return `${archive.name} (damaged)`;
@@ -184,15 +213,15 @@ export function branchText({ archive, contents: { head, spans } }: Branch): stri
   return `${archive.name} (store ${owner}${folder === undefined ? '' : ` in ${folder}`}, ${times})`;
 }
 
-/** Removes the replaced and untouched branches whose newest restore point is past the retention. */
+/** Removes the spent and untouched branches whose newest restore point is past the retention. */
 export async function expireBranches(own: ArchiveObjects, retentionMs: number, nowMs: number) {
   if ((await own.laterBranches()).length === 0) return;
   const branches = await readBranches(own);
-  const { replaced, untouched } = retiredAmong(branches, nowMs);
+  const { spent, untouched } = retiredAmong(branches, nowMs);
   for (const { archive, contents } of branches) {
     const { name } = archive;
     const header = contents.head?.header;
-    if (!header || name === own.name || !(replaced.has(name) || untouched.has(name))) continue;
+    if (!header || name === own.name || !(spent.has(name) || untouched.has(name))) continue;
     const keptMs = Math.max(retentionMs, header.retentionMs ?? 0);
     if (nowMs - header.timeMs > keptMs + pauseMsMax(keptMs)) await removeAll(archive);
   }

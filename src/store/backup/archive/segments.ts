@@ -25,6 +25,10 @@ import type { Timeline } from './timeline.js';
 export interface Fork {
   /** By branch, the fingerprint of its newest segment when the store was restored, recovered or moved. */
   readonly replaces: Readonly<Record<string, string>>;
+  /** What the branches that it comes from have replaced. That holds on if they are deleted. */
+  readonly inherited?: Fork['replaces'] | undefined;
+  /** The store began as a copy of the branch that it replaces, or has moved. */
+  readonly isCopy?: boolean | undefined;
   /** The restore point of a restored store, unless that was the end of its branch. */
   readonly rolledBackToMs?: number | undefined;
   /** Whether another branch has all writes of the store. */

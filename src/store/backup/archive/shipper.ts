@@ -124,9 +124,10 @@ export class Shipper {
   async begin(cut: CutVersions, isUnused: boolean): Promise<void> {
     const { histories, sharesWrites, record } = this.#deps;
     if (record !== null) {
-      const { replaces = {}, rolledBackToMs, points } = record;
+      const { replaces = {}, inherited, isCopy } = this.#fork ?? record;
+      const { rolledBackToMs, points } = record;
       const isUntouched = points !== undefined && !(await histories.hasWritesAfter(points));
-      this.#fork = { replaces: this.#fork?.replaces ?? replaces, rolledBackToMs, isUntouched };
+      this.#fork = { replaces, inherited, isCopy, rolledBackToMs, isUntouched };
     }
     if (isUnused) this.#unused = 'opening';
     const starts = Array.from(cut.versions, async ([group, version]) => {

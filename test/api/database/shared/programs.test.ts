@@ -67,6 +67,19 @@ test('an idle owner hands over to a busy handle', async () => {
   assert.is(length, count);
 });
 
+test('an idle owner stays while a script is attached', async () => {
+  const [folder, registry] = [temporaryFolder(), new Registry()];
+  const idle = await open(folder, { ...options, registry });
+  const [script, busy] = [await open(folder, { attach: true }), await open(folder, options)];
+  const endMs = performance.now() + 2 * limits.sharedReports * limits.sharedVersionMs;
+  while (performance.now() < endMs) await busy.put('a', '1');
+  const read = await script.get('a').catch(String);
+  await script.close();
+  while (owns(registry)) await busy.put('a', '1');
+  await Promise.all([idle.close(), busy.close()]);
+  assert.is(read, '1');
+});
+
 test('an owner with an open transaction is not idle', async () => {
   const folder = temporaryFolder();
   const owner = await open(folder, options);

@@ -483,6 +483,60 @@ test('a rollback that has no base yet is not undone by the next restore', () =>
     assert.equal(await stateAt(archive, null), { n: 'right' });
   }));
 
+test('a copy that is only read expires no branch, and a container passes it', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const own = { archive, archiveRetentionSeconds: 10 };
+    const original = await Stepped.open(at('db'), own);
+    await writeAll(original, { n: 'real' });
+    const timeMs = await original.step();
+    await original.close();
+    cpSync(at('db'), at('copy'), { recursive: true });
+    const copy = await Stepped.open(at('copy'), own, {}, timeMs + 1_000);
+    for (let round = 0; round < 3; round++) await settled(copy);
+    await copy.close();
+    assert.equal(await stateAt(archive, null, { branch: 'main' }), { n: 'real' });
+    const container = await open(at('new'), optionsFor({ archive, restore: 'if-missing' }));
+    await container.put('n', 'paid').finally(() => container.close());
+    rmSync(at('archive/branches'), { recursive: true });
+    assert.equal(await stateAt(archive, null), { n: 'paid' });
+  }));
+
+test('a folder that was put back stops a restore before it has a base', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    let timeMs = await closedWithCopy(at);
+    for (const name of ['db', 'copy']) {
+      const stepped = await Stepped.open(at(name), { archive }, {}, timeMs + 1_000);
+      await writeAll(stepped, { n: name });
+      timeMs = await stepped.step();
+      await stepped.close();
+    }
+    const [branch] = readdirSync(at('archive/branches'));
+    rmSync(at(`archive/branches/${branch}/bases`), { recursive: true });
+    assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+    assert.equal(await stateAt(archive, null, { branch: 'main' }), { n: 'db' });
+  }));
+
+test('deleting an unwanted branch does not revive the one that it had replaced', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    let timeMs = await closedWithCopy(at);
+    const write = async (name: string): Promise<void> => {
+      const stepped = await Stepped.open(at(name), { archive }, {}, timeMs + 1_000);
+      await writeAll(stepped, { n: name });
+      timeMs = await stepped.step();
+      await stepped.close();
+    };
+    await write('copy');
+    const [unwanted] = readdirSync(at('archive/branches'));
+    cpSync(at('copy'), at('real'), { recursive: true });
+    for (const name of ['real', 'copy']) await write(name);
+    assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+    rmSync(at(`archive/branches/${unwanted}`), { recursive: true });
+    assert.equal(await stateAt(archive, null), { n: 'real' });
+  }));
+
 test('archives, URLs and backups are not taken for each other', () =>
   inFolder(async (at) => {
     const db = await open(at('db'), { ...small, archive: at('archive') });
