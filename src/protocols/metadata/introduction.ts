@@ -143,6 +143,7 @@ export interface Introduction {
   readonly journals?: readonly NodeJournals[];
   readonly vitals?: NodeVitals;
   readonly load?: LoadReport;
+  readonly hasArchive?: true;
   /** See feature-level.ts. */
   readonly featureLevel: number;
 }

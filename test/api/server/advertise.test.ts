@@ -145,12 +145,14 @@ test('at the address of a member, a node founds a cluster only on request', asyn
   const joiner = await start('joiner', second, { peers: [first] });
   await founder.stop();
   await until('it misses the founder', async () => (await joiner.health()).verdict !== 'healthy');
-  const unasked = await start('wiped', first, {}).then((node) => node.stop(), String);
-  assert.match(String(unasked), `the cluster of ${second} lists ${first}. Give peers`);
+  for (const more of [{}, { peers: [first] }]) {
+    const refusal = await start('wiped', first, more).then((node) => node.stop(), String);
+    assert.match(String(refusal), `the cluster of ${second} lists ${first}. Give peers`);
+  }
+  // A cluster that was founded elsewhere moves to the address.
+  await (await start('wiped', '127.0.0.1:0', { shards: 1 })).stop();
   const claims: string[] = [];
   const wiped = await start('wiped', first, {
-    peers: [first],
-    shards: 1,
     onEvent: ({ event, message }) => event === 'address claimed' && claims.push(message),
   });
   try {

@@ -43,6 +43,7 @@ export interface HandshakeState {
   readonly plan: FoundingPlan | null;
   /** The option `segmentBytes` of this start. */
   readonly segmentBytes?: number | undefined;
+  readonly hasArchive?: boolean;
   /** The membership in the folder; its `self` has the last start. Null for an empty folder. */
   readonly own: NodeMembership | null;
   /** Why the folder's data cannot be used, or null. */
@@ -138,7 +139,10 @@ function firstStep(state: HandshakeState): HandshakeStep {
   const [cluster] = running(state);
   if (cluster !== undefined) {
     return (
-      mixedPeers(state) ?? differentSegments(state, running(state)) ?? joinStep(state, cluster)
+      mixedPeers(state) ??
+      differentSegments(state, running(state)) ??
+      lackingArchive(state) ??
+      joinStep(state, cluster)
     );
   }
   const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
@@ -169,6 +173,15 @@ function mixedPeers({ given, answers }: HandshakeState): HandshakeStep | null {
   const ids = members.map(({ peer, id }) => `${peer} has ${id}`).join(', ');
   const message = `The peers are of different clusters (${ids}). Give only those of the one to join.`;
   return { kind: 'refuse', error: new ThemisError('THEMIS_CLUSTER_FOREIGN', message) };
+}
+
+/** A new folder remembers no archive, and nothing would be archived while its node leads. */
+function lackingArchive({ hasArchive, answers }: HandshakeState): HandshakeStep | null {
+  const members = [...answers.values()].filter(({ membership }) => membership !== null);
+  if (hasArchive === true || !members.every((other) => other.hasArchive)) return null;
+  const message =
+    'The other nodes have an archive, and this one has none. Give it their archive (--archive).';
+  return { kind: 'refuse', error: invalid(message) };
 }
 
 function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): HandshakeStep {

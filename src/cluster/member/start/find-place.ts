@@ -41,7 +41,7 @@ export class PlaceFinder {
   readonly #node: NodeContext;
   readonly #deps: PlaceDeps;
   readonly #plan: FoundingPlan | null;
-  /** Monotonic. A node without peers first gives a running cluster time to claim its address. */
+  /** Monotonic. A lone founder first gives a running cluster time to claim its address. */
   readonly #foundsAtMs: number;
   /** Why the folder's data cannot be used, or null. */
   #damage: ThemisError | null = null;
@@ -56,7 +56,8 @@ export class PlaceFinder {
     this.#deps = deps;
     this.#plan = foundingPlanOf(node.options, node.address);
     const { peers = [], listen = '' } = node.options;
-    const mayBeListed = peers.length === 0 && hostPortOf(listen)?.port !== 0;
+    const isAlone = peers.every((peer) => peer === node.address) && !node.environment.owner;
+    const mayBeListed = isAlone && hostPortOf(listen)?.port !== 0;
     this.#foundsAtMs = node.environment.clock.monotonicMs() + (mayBeListed ? limits.claimMs : 0);
   }
 
@@ -100,6 +101,7 @@ export class PlaceFinder {
       given: options.peers ?? [],
       plan: this.#plan,
       segmentBytes: options.engine?.segmentBytes,
+      hasArchive: Boolean(this.#node.environment.archiver),
       damage: this.#damage,
       answers: gossip.answers,
     };

@@ -456,9 +456,12 @@ export class NodeProcess implements RunningNode, NodeContext {
     const { membership, led, journals = [] } = other;
     if (membership === null || this.#closing !== null) return;
     const isListed = addressesOf(membership).includes(this.#address);
-    if (isListed && this.record.current === null && !this.options.peers?.length) {
+    const isAlone = (this.options.peers ?? []).every((peer) => peer === this.#address);
+    if (isListed && this.record.current === null && isAlone) {
       const what = `The folder is empty, and the cluster of ${other.address} lists ${this.#address}`;
-      return this.fail(invalid(`${what}. Give peers (--peers) to replace that node.`));
+      return this.fail(
+        invalid(`${what}. Give peers (--peers) that name the others to replace that node.`),
+      );
     }
     this.#failover.received(other);
     try {
@@ -531,6 +534,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       journals: this.#journals.all(),
       vitals: this.#failover.vitals(),
       load: this.#transfers.load,
+      ...(this.environment.archiver && { hasArchive: true }),
     };
   }
 

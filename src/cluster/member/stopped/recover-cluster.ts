@@ -197,6 +197,6 @@ function checkNeeded({ folders, needsRecovery }: SurvivorsPlan): void {
   if (needsRecovery) return;
   const message =
     'These nodes have a majority of every shard, and need no recovery; nothing was changed. ' +
-    'Start them.';
+    'Start them. To make another cluster from copies, name only a minority of them.';
   throw invalid(message);
 }

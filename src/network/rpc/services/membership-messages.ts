@@ -56,6 +56,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
     // The previous release splits no shard unless every node sends this.
     splitsShards: true,
     featureLevel,
+    hasArchive: introduction.hasArchive === true,
     journals: [...journals],
     load: introduction.load && loadMessage(introduction.load),
     vitals: vitals && {
@@ -83,6 +84,7 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
     fragments,
     featureLevel,
     journals,
+    ...(told.hasArchive && { hasArchive: true }),
     ...(told.vitals && { vitals: told.vitals }),
     ...(told.load && { load: loadOf(told.load) }),
   };

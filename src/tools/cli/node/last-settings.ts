@@ -72,7 +72,7 @@ export function refuseCopyBeside(fileSystem: FileSystem, start: NodeOptions): vo
   if (own === null || own.nodes.length < 2) return;
   const message =
     `${directory} is a copy of the node in ${original}, and would take its place in the cluster. ` +
-    'To make a cluster of its own, run "themis cluster recover" on the copy. ' +
+    'To make a cluster of its own, run "themis cluster recover" on this copy alone. ' +
     'To move the node, remove or rename the original folder first.';
   throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
 }

@@ -70,6 +70,22 @@ test('a founder does not wait for its own former address', () => {
   assert.is(nextStep({ ...state, own }).kind, 'enter');
 });
 
+test('an empty folder joins without an archive only if another node has none', () => {
+  const three = ['ACTIVE', 'ACTIVE', 'ACTIVE'] as const;
+  const stepOf = (hasArchive: boolean, others: readonly boolean[]): string => {
+    const answers = others.map((has, at): [string, Introduction] => {
+      const [address = '', membership] = [addresses[at + 1], membershipOf(at + 2, three)];
+      const rest = { zone: '', plan: null, heard: [], led: [], fragments: 0, featureLevel };
+      return [address, { ...rest, address, membership, ...(has && { hasArchive: true }) }];
+    });
+    const empty = { address: 'a:1', given: [], plan: null, own: null, damage: null };
+    return nextStep({ ...empty, hasArchive, answers: new Map(answers) }).kind;
+  };
+  assert.is(stepOf(false, [true, true]), 'refuse');
+  assert.is(stepOf(false, [true, false]), 'join');
+  assert.is(stepOf(true, [true, true]), 'join');
+});
+
 test('one that joins counts the others only', () => {
   const joining = ['ACTIVE', 'ACTIVE', 'ACTIVE', 'JOINING'] as const;
   assert.is(progressOf(4, joining, [1, 2]), 'start');
