@@ -17,6 +17,7 @@
 export type { ClusterAccess } from './cluster-access.js';
 export { connect, connectWithin } from './connect.js';
 export { type ConnectOptions, isSourceOfNodes } from './connect-options.js';
+/** @internal For tools, like `ClusterAccess`. */
 export { requireOneCluster } from './node-finder.js';
 /** @internal For tools, like `ClusterAccess`. */
 export { noAnswer, observeCluster, type ReachedCluster, reachCluster } from './observe-cluster.js';

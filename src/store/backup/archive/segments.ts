@@ -25,7 +25,7 @@ import type { Timeline } from './timeline.js';
 export interface Fork {
   /** By branch, the fingerprint of its newest segment when the store was restored, recovered or moved. */
   readonly replaces: Readonly<Record<string, string>>;
-  /** What the branches that it comes from have replaced. That holds on if they are deleted. */
+  /** The `replaces` of the branches that it comes from, which hold on if those are deleted. */
   readonly inherited?: Fork['replaces'] | undefined;
   /** The store began as a copy of the branch that it replaces, or has moved. */
   readonly isCopy?: boolean | undefined;
