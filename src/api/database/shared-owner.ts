@@ -7,7 +7,7 @@ import type { SharedOwner, Sharing } from '../../network/session/index.js';
 import { Deferred, harmless } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import { nodeClock, nodeTimers, pause, within } from '../../runtime/io/index.js';
-import { answerRequests, createThreadPort, LoadingThreads } from '../../runtime/pool/index.js';
+import { answerRequests, createThreadPort } from '../../runtime/pool/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { openAnyStore } from './open-any-store.js';
 import { serveFolder } from './served-folder.js';
@@ -27,15 +27,12 @@ export type OwnerRequest = OwnerJob | 'scrape' | 'drain' | 'close';
 /** Reports the store's events if `argument` is true, and `left` after a handover. */
 export function runOwnerThread({ argument, port }: { argument: boolean; port: MessagePort }) {
   const { report } = createThreadPort(port);
-  const loading = new LoadingThreads();
-  process.on('worker', (thread) => loading.watch([thread]));
   let owner: FolderOwner | null = null;
   answerRequests(port, async (taken) => {
     const request = taken as OwnerRequest;
     if (request === 'scrape') return owner?.scrape();
     if (request === 'drain') return owner?.drain(limits.sharedLeaveMs);
-    if (request === 'close')
-      return Promise.resolve(owner?.close()).finally(() => loading.settled());
+    if (request === 'close') return owner?.close();
     const store = await openAnyStore({
       ...request.options,
       onEvent: argument ? report : undefined,

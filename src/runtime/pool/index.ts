@@ -5,7 +5,6 @@
  */
 export { poolEntry } from './envelope.js';
 export { folderOnThread } from './folder-thread.js';
-export { LoadingThreads } from './loading-threads.js';
 export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
 export { PoolShare } from './pool-share.js';
 export { ResidentThread, type ThreadPart } from './resident-thread.js';

@@ -15,7 +15,6 @@ import { Deferred, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { whyNoThreads } from '../io/index.js';
 import { contentOf, enveloped } from './envelope.js';
-import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 
 export interface ResidentThreadOptions {
@@ -59,7 +58,6 @@ export class ResidentThread implements ThreadPart {
   readonly #worker: Worker;
   /** Rejects when the thread exits unexpectedly. */
   readonly #exited = new Deferred<never>();
-  readonly #loading = new LoadingThreads();
   /** Part 0 is the thread as a whole. */
   readonly #parts = new Map<number, ThreadPart>([[0, this]]);
   #nextId = 1;
@@ -87,7 +85,6 @@ export class ResidentThread implements ThreadPart {
     port1.on('message', (received) => this.#receive(contentOf(received)));
     port1.unref();
     this.#worker = must(this.#piscina.threads[0], 'piscina starts the least number of threads');
-    this.#loading.watch([this.#worker]);
     this.#worker.once('exit', (code: number) => this.#handleExit(`exit code ${code}`));
   }
 
@@ -145,7 +142,6 @@ export class ResidentThread implements ThreadPart {
   /** Ends the thread. Safe to call more than once, and after the thread has exited. */
   async close(): Promise<void> {
     this.#closing = true;
-    await this.#loading.settled();
     await this.#piscina.destroy();
     this.#port.close();
     this.#rejectAll(new ThemisError('THEMIS_CLOSED', `The ${this.#name} thread was closed.`));
@@ -164,8 +160,6 @@ export class ResidentThread implements ThreadPart {
   }
 
   #handleExit(why: string): ThemisError {
-    // piscina has already started a replacement thread; close ends it.
-    this.#loading.watch(this.#piscina.threads);
     if (this.#exitError !== null) return this.#exitError;
     const advice =
       whyNoThreads() ?? 'Check the limits of open files and memory, then close and reopen.';

@@ -18,7 +18,6 @@ import { Deferred, harmless, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { queueMicrotask, type TimerHandle, whyNoThreads } from '../io/index.js';
 import { contentOf, enveloped } from './envelope.js';
-import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 import { processThreadKeeper, type ThreadKeeper, type WarmablePool } from './thread-keeper.js';
 
@@ -77,7 +76,6 @@ class PiscinaPool implements ThreadPool, WarmablePool {
   #closed = false;
   /** Tasks that run or wait. */
   #unfinished = 0;
-  readonly #loading = new LoadingThreads();
 
   constructor(options: ThreadPoolOptions) {
     this.#options = options;
@@ -117,7 +115,6 @@ class PiscinaPool implements ThreadPool, WarmablePool {
       () => this.#release(thread),
       (error: unknown) => this.#exited(thread, error),
     );
-    this.#loading.watch(piscina.threads);
   }
 
   async run<T>(task: string, argument: unknown, urgency: TaskUrgency = 'prompt'): Promise<T> {
@@ -146,7 +143,6 @@ class PiscinaPool implements ThreadPool, WarmablePool {
     if (this.#closed) return;
     this.#closed = true;
     this.#failWaiting(null);
-    await this.#loading.settled();
     await Promise.all(Array.from(this.#threads, (thread) => this.#end(thread)));
   }
 
