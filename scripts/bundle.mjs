@@ -14,7 +14,7 @@ import { writeConsolePage } from './console-page.mjs';
 import { copyDeclarations } from './declarations.mjs';
 import { folder, programs, threads } from './entries.mjs';
 import { writeEntryFiles } from './entry-files.mjs';
-import { externalPackages, lateStringWidth } from './plugins.mjs';
+import { externalPackages, lateModules, lateStringWidth } from './plugins.mjs';
 import { writeThirdParty } from './third-party.mjs';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -46,7 +46,7 @@ async function bundle(input, output) {
   const result = await build({
     input,
     preserveEntrySignatures: 'strict',
-    plugins: [lateStringWidth, externalPackages(Object.keys(manifest.dependencies))],
+    plugins: [lateStringWidth, lateModules, externalPackages(Object.keys(manifest.dependencies))],
     platform: 'node',
     // Only a checkout has it.
     external: ['benchmark'],

@@ -11,6 +11,26 @@ export const lateStringWidth = {
   },
 };
 
+const lateRequire = /^let (\w+) = (require\("(?:piscina|node:(?:crypto|net|fs\/promises))"\));$/gm;
+
+/**
+ * These modules load when one of their exports is first read, which puts the module in the place of
+ * its stand-in. They take milliseconds each, and most starts and most threads use none.
+ */
+export const lateModules = {
+  name: 'late-modules',
+  renderChunk: (code) => ({
+    code: code.replace(lateRequire, (line, name, load) =>
+      // An import of the whole module copies its exports.
+      code.includes(`__toESM(${name},`)
+        ? line
+        : `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${load})[key] });`,
+    ),
+    // No line moves.
+    map: null,
+  }),
+};
+
 const prefix = 'required-package:';
 
 /**
