@@ -3,15 +3,17 @@ import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { testAddon } from '../fixtures/addon.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const entry = new URL('../../bundle/index.js', import.meta.url).href;
+const before = `await db.put('before', '1');`;
 /** Enough for the log to begin new segments several times. */
-const program = `
+const programAfter = (first: string) => `
   import { closeSync, openSync } from 'node:fs';
   import { open } from ${JSON.stringify(entry)};
   const db = await open(process.argv[1]);
-  await db.put('before', '1');
+  ${first}
   const taken = [];
   try { for (;;) taken.push(openSync('/dev/null')); } catch {}
   const value = 'x'.repeat(50_000);
@@ -24,19 +26,33 @@ const program = `
   await again.close();
 `;
 
-test('the log goes on without a free file descriptor', () => {
+function assertGoesOn(programs: readonly string[]): void {
   if (process.platform === 'win32') {
     console.log('skip: the log goes on without a free file descriptor: needs ulimit');
     return;
   }
   const folder = temporaryFolder();
-  const node = [process.execPath, '--input-type=module', '-e', program, folder];
-  const run = spawnSync('sh', ['-c', 'ulimit -n 256; exec "$@"', 'sh', ...node], {
-    encoding: 'utf8',
-    timeout: 60_000,
-  });
+  const run = programs
+    .map((program) => {
+      const node = [process.execPath, '--input-type=module', '-e', program, folder];
+      const words = ['-c', 'ulimit -n 256; exec "$@"', 'sh', ...node];
+      return spawnSync('sh', words, { encoding: 'utf8', timeout: 60_000 });
+    })
+    .at(-1);
   rmSync(folder, { recursive: true });
-  assert.is(run.stdout.trim(), '252', run.stderr);
+  assert.is(run?.stdout.trim(), '252', run?.stderr);
+}
+
+test('the log goes on without a free file descriptor', () => {
+  assertGoesOn([programAfter(before)]);
+});
+
+testAddon("the log's thread starts without a free file descriptor", () => {
+  const writer = `import { open } from ${JSON.stringify(entry)};
+    const db = await open(process.argv[1]);
+    ${before}
+    await db.close();`;
+  assertGoesOn([writer, programAfter('')]);
 });
 
 test.run();

@@ -117,6 +117,10 @@ export const snapshotRetryMsMax = 3_600_000;
  * 21-fold, and a copy costs time and memory for the bytes before that.
  */
 export const smallStateBytesMax = 2 * MiB;
+/** An open that reads no more of segments, MANIFEST and LevelDB's logs runs on the event loop. */
+export const lightOpenBytesMax = 4 * MiB;
+/** Its state is applied there too, until the records since the open have more bytes than this. */
+export const lightApplyBytesMax = 256 * KiB;
 /**
  * The log between two snapshots: the state's size divided by this, within two bounds. A linked
  * snapshot keeps the tables that compactions replace meanwhile: up to eight times that log.

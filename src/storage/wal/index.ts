@@ -7,6 +7,7 @@
 export type { Damage } from './damage.js';
 export { checkIdentity, type Identity, identityBytes } from './identity.js';
 export { InlineCommit } from './inline-commit.js';
+export { LateLogDriver } from './late-log-driver.js';
 export { Log } from './log.js';
 export type { LogDriver } from './log-driver.js';
 export { LogInlineDriver } from './log-inline-driver.js';
@@ -26,7 +27,7 @@ export {
   preparationThreads,
 } from './preparation.js';
 export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-export { type RecoveredLog, recoverLog, requireSegments } from './recovery.js';
+export { type RecoveredLog, recoverLog, requireSegments, syncTail } from './recovery.js';
 export {
   isShortOfSpace,
   logDirectory,
@@ -68,5 +69,5 @@ export {
   superblockVersions,
   writeSuperblock,
 } from './superblock.js';
-export type { SyncMode } from './sync-mode.js';
+export { openInMode, type SyncMode } from './sync-mode.js';
 export { TailLoan } from './tail-loan.js';

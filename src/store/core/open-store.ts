@@ -470,7 +470,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     backlog: backlogOf(opening, served),
     options,
     wal,
-    syncMode: report.mode,
+    syncMode: () => report.mode,
     audit,
     renewal,
     recovery,

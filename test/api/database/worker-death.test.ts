@@ -6,7 +6,6 @@
  * makes one, by one that remembers which entry file it was told to run.
  */
 // own process: it replaces the class Worker
-import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { createRequire, syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
@@ -15,6 +14,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, startNode, type Themis } from '../../../src/index.js';
 import { isThemisError, must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { stateAt } from '../../store/backup/archive/archived.js';
 
@@ -92,6 +92,14 @@ async function opened(folder: string): Promise<Themis> {
   return db;
 }
 
+/** With so much written that the state has moved to its thread. */
+async function inThreads(folder: string): Promise<Themis> {
+  const db = await opened(folder);
+  for (let i = 0; i < 5; i++) await db.put('filler', 'x'.repeat(limits.lightApplyBytesMax / 4));
+  await db.approximateSize('', '~');
+  return db;
+}
+
 /** Puts in flight, remembered by key with what became of them. */
 class Puts {
   readonly #db: Themis;
@@ -149,7 +157,7 @@ function everything(db: Themis): Promise<string>[] {
 for (const roles of [['log'], ['state'], ['compute'], ['log', 'state', 'compute']] as const) {
   test(`${roles.join(', ')} thread killed while busy: all is answered, nothing is lost`, () =>
     inFolder(async (folder) => {
-      const db = await opened(folder);
+      const db = await inThreads(folder);
       const puts = new Puts(db);
       puts.start(500);
       await puts.outcomes.get('key 0');
@@ -183,7 +191,7 @@ async function assertSaysSo(db: Themis): Promise<void> {
 for (const role of ['log', 'state'] as const) {
   test(`${role} thread killed while idle: the next write says so, closing works`, () =>
     inFolder(async (folder) => {
-      const db = await opened(folder);
+      const db = await inThreads(folder);
       await kill(role);
       await assertSaysSo(db);
       assert.is(await codeAfter('a read', db.get(canary)), 'ok');
@@ -193,7 +201,7 @@ for (const role of ['log', 'state'] as const) {
 
   test(`${role} thread killed while idle, then closed at once`, () =>
     inFolder(async (folder) => {
-      const db = await opened(folder);
+      const db = await inThreads(folder);
       await kill(role);
       // In sync durability nothing is at stake, but the owner is told that a thread had died.
       assert.match(await codeAfter('closing', db.close()), /^(ok|THEMIS_TASK_FAILED)$/);
@@ -203,7 +211,7 @@ for (const role of ['log', 'state'] as const) {
 
   test(`${role} thread killed while closing: it ends, and what was acknowledged is there`, () =>
     inFolder(async (folder) => {
-      const db = await opened(folder);
+      const db = await inThreads(folder);
       const puts = new Puts(db);
       puts.start(2000);
       const closing = codeAfter('closing', db.close());
@@ -215,31 +223,28 @@ for (const role of ['log', 'state'] as const) {
 }
 
 for (const role of ['log', 'state'] as const) {
-  test(`${role} thread killed while opening: typed, at once or soon, and it opens after that`, () =>
+  test(`${role} thread killed while it starts: all is answered, and nothing is lost`, () =>
     inFolder(async (folder) => {
-      await (await opened(folder)).close();
-      // Both threads serve all stores of the process, and run already. The state's is killed
-      // while the store begins to open, the log's when a new one has started.
-      let killed = role === 'state' ? kill(role) : null;
-      if (role === 'log') await kill(role);
+      await (await inThreads(folder)).close();
+      // Both threads serve all stores of the process, and run already.
+      await kill(role);
+      let killed: Promise<number> | null = null;
       onStarted = (started, worker) => {
-        // Loaded, and not yet at work: Node 20 aborts when a thread ends while it loads modules.
-        if (started === role) killed ??= once(worker, 'message').then(() => worker.terminate());
+        if (started === role) killed ??= worker.terminate();
       };
-      const opening = open(folder, options);
-      const code = await codeAfter('opening', opening);
+      const db = await answered('opening', open(folder, options));
+      const puts = new Puts(db);
+      puts.start(2000);
+      const acknowledged = await puts.acknowledged();
+      await codeAfter('a size', db.approximateSize('', '~'));
       assert.ok(killed !== null);
       await killed;
-      if (code === 'ok') {
-        // It was done before the thread ended.
-        const db = await opening;
-        await assertSaysSo(db);
-        await codeAfter('closing', db.close());
-      } else {
-        assert.match(code, /^THEMIS_/, code);
-      }
+      // The event loop goes on applying, but it never writes the log.
+      assert.is(acknowledged.length, role === 'state' ? 2000 : 0);
+      assert.is((await db.health()).verdict, role === 'state' ? 'healthy' : 'failed');
+      await codeAfter('closing', db.close());
       onStarted = () => undefined;
-      await assertReopens(folder, []);
+      await assertReopens(folder, acknowledged);
     }));
 }
 
@@ -289,7 +294,7 @@ test('a node that restarts starts its log thread first, and only once', () =>
 
 test('a compute thread killed while it takes a snapshot: typed, and the next one succeeds', () =>
   inFolder(async (folder) => {
-    const db = await opened(folder);
+    const db = await inThreads(folder);
     const busy = codeAfter('the snapshot', db.takeSnapshot());
     // Applied first, so that the task is under way or about to start when its thread ends.
     await db.approximateSize('', '~');

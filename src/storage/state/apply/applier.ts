@@ -255,7 +255,7 @@ export class Applier {
   async #write(gathering: ApplyBuffer, before: Promise<void>, sync: boolean): Promise<void> {
     try {
       const live = this.#deps.liveSnapshots.versions();
-      const meta = this.#encodeMeta();
+      const meta = encodeMeta(this.#kernel, this.meta);
       if (gathering.isExpiry) {
         await before;
         await resolveExpiries(this.#store, this.#kernel, gathering.group, gathering.batch);
@@ -371,13 +371,14 @@ export class Applier {
     batch.put(stored, record);
   }
 
-  #encodeMeta(): Uint8Array {
-    return encodeMeta(this.#kernel, {
+  /** The meta record after all that was appended. */
+  get meta(): StateMeta {
+    return {
       format: this.#appendedIndex < this.#wholeFrom ? doubtedStateFormat : this.#format,
       clusterId: this.#deps.meta.clusterId,
       appliedIndex: this.#appendedIndex,
       appliedBallot: this.#appendedBallot,
-    });
+    };
   }
 }
 

@@ -46,7 +46,9 @@ export class StateLoop {
   constructor(deps: StateLoopDeps) {
     this.#deps = deps;
     this.#position = deps.control.appliedPosition;
-    this.#prunedAt = deps.liveSnapshots.released;
+    // An earlier loop may have left the history of closed snapshots.
+    const { historyRecords, released } = deps.liveSnapshots;
+    this.#prunedAt = historyRecords > 0 ? deps.control.pruned : released;
     deps.control.publishPruned(this.#prunedAt);
     this.#replay = deps.replay ?? null;
   }

@@ -56,6 +56,12 @@ export function gatedStores(stores: KeyValueStores, deps: SpaceGateDeps): KeyVal
   };
 }
 
+/** Whether a write to the state in this folder would wait for space. */
+export function lacksSpaceForState(fileSystem: FileSystem, path: string): boolean {
+  const { freeBytes, totalBytes } = fileSystem.space(path);
+  return freeBytes < Math.min(neededBytes, totalBytes * smallestPart);
+}
+
 function gated(store: KeyValueStore, gate: SpaceGate): KeyValueStore {
   return {
     batch: () => new SizedBatch(store.batch()),
@@ -158,8 +164,7 @@ class SpaceGate {
 
   #shortage(): ThemisError | null {
     const { fileSystem } = this.#deps;
-    const { freeBytes, totalBytes } = fileSystem.space(this.#path);
-    if (freeBytes < Math.min(neededBytes, totalBytes * smallestPart)) {
+    if (lacksSpaceForState(fileSystem, this.#path)) {
       const message = `No space for the state in ${this.#path}; free space, then open again.`;
       return new ThemisError('THEMIS_DISK_FULL', message);
     }

@@ -34,9 +34,7 @@ import {
   outcomeValue,
   PoolShare,
   processThreadKeeper,
-  SharedThread,
   type ThreadPool,
-  type ThreadUser,
   type WarmablePool,
   workerUrls,
 } from '../../../runtime/pool/index.js';
@@ -51,15 +49,14 @@ import {
   preparationThreads,
 } from '../../../storage/wal/index.js';
 import { lockForWriting } from '../folder/shared-files.js';
-import type { StateListener } from '../state/state-client.js';
 import type { StateServe } from '../state/state-service.js';
-import { StateThreadDriver } from '../state/state-thread-driver.js';
-import type { Backend, StateMemory } from './backend.js';
+import type { Backend } from './backend.js';
 import type { ComputeTasks, TaskReport } from './compute-tasks.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
+import { isLightFolder, logBytesOf } from './light-folder.js';
 import { LogStarter, logThreadFor } from './log-starter.js';
 import { startState } from './start-state.js';
-import type { StateThreadArgument } from './state-thread-start.js';
+import { type Opening, StateStarter, stateThread } from './state-starter.js';
 
 export interface NodeBackendOptions {
   /** The kernel tier to force, or undefined for the best. */
@@ -91,17 +88,8 @@ interface SharedThreads {
   readonly background: BackgroundScheduler;
 }
 
-/**
- * The open of a store, or of all nodes of a cluster. Until its first state starts, the state thread
- * is idle and runs its tasks, which saves starting compute threads.
- */
-interface Opening {
-  usesStateThread: boolean;
-}
-
 const beforeAllExpiries: Clock = { ...nodeClock(), wallMs: () => 0 };
 
-const stateThread = new SharedThread({ name: 'state', url: workerUrls.state }, nodeTimers());
 const deviceThreads = new SharedDeviceThreads({
   start: () => {
     const queueMax = limits.computeQueueMax;
@@ -155,10 +143,9 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const preparation = createPreparationPool(background);
   const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
-  const opening = threads?.opening ?? { usesStateThread: true };
-  // Taken late: a read-only store and an open that finds the folder locked need no thread.
-  let stateUser: ThreadUser | null = null;
-  const states = (): ThreadUser => (stateUser ??= stateThread.use(opening));
+  const states = new StateStarter(kernel, threads?.opening ?? { usesStateThread: true });
+  /** Whether the store opens on the event loop. */
+  let isLight: boolean | undefined;
   const fileSystem = loadFileSystem(kernel);
   const events = options.events ?? new EventLog(nodeClock());
   return {
@@ -174,47 +161,63 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     endOfTurn: atEndOfTick,
     host: nodeHostMeter(),
     eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
-    lock: async (directory) => {
-      const lock = await lockForWriting(directory, kernel);
-      try {
-        // The first lock is that of the data folder, so only that call starts threads.
-        states();
-        logs.warm(directory);
-      } catch (error) {
-        await lock.release();
-        throw error;
-      }
-      return () => lock.release();
-    },
+    lock: (directory) =>
+      lockThen(directory, kernel, () => {
+        // The first lock is that of the data folder.
+        isLight ??= warmThreads(directory, options, { logs, states });
+      }),
     warmNodeLog: (directory) => logs.warmAlone(directory),
-    startLog: (start, shared) => logs.start(start, shared),
+    startLog: (start, shared) => logs.start(start, shared, isLight === true),
     cacheBytes: options.cacheBytes,
     memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
     discard: loadDiscard(kernel),
     repairsTables: tableFiles(kernel) !== null,
     openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
     startState: (serve, shared, listener, renew) => {
-      opening.usesStateThread = false;
-      const start = (next: StateServe) => startStateIn(states(), kernel, next, shared, listener);
+      const start = (next: StateServe) => states.start(next, shared, listener, isLight === true);
       return startState(serve, shared.stateControl, start, listener, renew);
     },
     compute: async (task, argument, report) => {
-      const isIdle = opening.usesStateThread && states().isAlone;
-      const onState = () => states().run<TaskReport>('compute', { task, argument });
-      const done = await (isIdle ? onState() : runInPool(compute, task, argument));
+      const ofOpen = states.run({ task, argument }, isLight === true);
+      const done = await (ofOpen ?? runInPool(compute, task, argument));
       report?.(done.workedMs);
       return resultOf(task, done, events);
     },
     computeQueued: () => compute.queued,
     close: async () => {
-      opening.usesStateThread = false;
-      stateUser?.leave();
+      states.close();
       logs.leave();
       await preparation.close();
       if (isAlone) await compute.close();
       await devices.close();
     },
   };
+}
+
+async function lockThen(directory: string, kernel: string | undefined, locked: () => void) {
+  const lock = await lockForWriting(directory, kernel);
+  try {
+    locked();
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+  return () => lock.release();
+}
+
+/** Starts the threads that the open of a folder needs, and returns whether the folder is light. */
+function warmThreads(
+  directory: string,
+  { kernel, shared }: NodeBackendOptions,
+  { logs, states }: { logs: LogStarter; states: StateStarter },
+): boolean {
+  const files = loadFileSystem(kernel);
+  // Without the addon an open verifies the whole state.
+  const isLight = !shared && tableFiles(kernel) !== null && isLightFolder(files, directory);
+  if (!isLight) states.use();
+  // A new log is made in its thread.
+  if (!isLight || logBytesOf(files, directory) === 0) logs.warm(directory);
+  return isLight;
 }
 
 function resultOf<T extends keyof ComputeTasks>(task: T, report: TaskReport, events: EventLog) {
@@ -232,27 +235,6 @@ export function warmNodeThreads(directory: string): void {
     stateThread.warm();
     logThreadFor(directory).warm();
   });
-}
-
-async function startStateIn(
-  user: ThreadUser,
-  kernel: string | undefined,
-  serve: StateServe,
-  shared: StateMemory,
-  listener: StateListener,
-): Promise<StateThreadDriver> {
-  const { stateControl: control } = shared;
-  const part = user.part();
-  const driver = new StateThreadDriver(part, control, nodeTimers(), listener);
-  const argument: StateThreadArgument = {
-    serve,
-    kernel,
-    ring: shared.ring,
-    control: control.buffer,
-    liveSnapshots: shared.liveSnapshots.buffer,
-  };
-  await user.open(part, () => part.request('open', argument));
-  return driver;
 }
 
 /**

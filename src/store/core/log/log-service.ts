@@ -11,7 +11,13 @@ import {
   ThemisError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type Clock, coded, type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
+import {
+  type Clock,
+  coded,
+  type FileSystem,
+  unchangedFiles,
+  unlessRefused,
+} from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { outcomeOf } from '../../../runtime/pool/index.js';
 import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
@@ -21,6 +27,9 @@ import {
   type LogMeter,
   type LogRecord,
   LogWriter,
+  type LogWriterStatus,
+  logDirectory,
+  openInMode,
   type RecoveredLog,
   raiseInSuperblock,
   readSuperblock,
@@ -29,8 +38,10 @@ import {
   type Superblock,
   type SyncMode,
   segmentBytesOf,
+  segmentName,
   superblockPath,
   superblockVersions,
+  syncTail,
   type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
@@ -157,20 +168,64 @@ export function startLog(start: LogStart, deps: LogDeps): StartedLog {
   const { options, recovered, reportOf, mayBeRefused } = readUsable(start, files);
   const writer = new LogWriter({ ...options, lendsChanges: deps.lendsChanges }, recovered.tail);
   const promised = beginRun(start, deps, writer, recovered, mayBeRefused);
-  const loop = new LogLoop({
-    memory: deps.memory,
-    control: deps.control,
-    writer,
-    monotonicMs: () => deps.clock.monotonicMs(),
-    meter: deps.meter,
-    loan: deps.loan,
-  });
   const { batchBytesMax } = writer;
-  return {
-    report: reportOf({ ...promised, mode: writer.status().mode, batchBytesMax, repairs }),
-    loop,
-    writer,
+  const report = reportOf({ ...promised, mode: writer.status().mode, batchBytesMax, repairs });
+  return { report, loop: loopOf(writer, deps), writer };
+}
+
+/** A log that was read and not changed; plain data. */
+export interface FoundLog {
+  /** That of the run that `resumeLog` begins. */
+  readonly report: LogReport;
+  readonly status: LogWriterStatus;
+  readonly syncedPosition: number;
+}
+
+/**
+ * Reads a log without a write or a sync. Null unless its last writer has closed it, it needs no
+ * repair, and the state has exactly its records. Throws where `startLog` may still succeed.
+ */
+export function findSoundLog(start: LogStart, deps: LogFiles): FoundLog | null {
+  let isChanged = false;
+  const changed = (): void => {
+    isChanged = true;
   };
+  const fileSystem = { ...unchangedFiles(deps.fileSystem), rename: changed };
+  const read = readUsable(
+    { ...start, isExamined: true },
+    { ...deps, fileSystem, repaired: changed },
+  );
+  const { before, options, recovered, lastBatchPosition } = read;
+  const { tail, damages, missing, streams } = recovered;
+  const isSound = !isChanged && damages.length + missing.length === 0 && !read.mayBeRefused;
+  const isApplied = (streams.get(commandStream)?.lastIndex ?? 0) === start.appliedIndex;
+  if (!isSound || !isApplied || lastBatchPosition >= before.logPosition) return null;
+  const path = `${logDirectory(start.directory)}/${segmentName(tail.sequence)}`;
+  openInMode(deps.fileSystem, path, start.syncMode).close();
+  const writer = new LogWriter(options, tail);
+  const [status, { batchBytesMax }] = [writer.status(), writer];
+  writer.close();
+  const promised = promisesOf(nextRun(before, start));
+  const report = read.reportOf({ ...promised, mode: status.mode, batchBytesMax });
+  return { report, status, syncedPosition: before.logPosition };
+}
+
+/** Makes a log that was found ready to write. Can be repeated after a transient failure. */
+export function resumeLog(start: LogStart, found: FoundLog, deps: LogDeps): StartedLog {
+  const { report, syncedPosition } = found;
+  const options = segmentOptions(start, deps, report);
+  coded(`Opening the log of ${start.directory}`, () =>
+    syncTail(options, report.tail, syncedPosition),
+  );
+  const writer = new LogWriter({ ...options, lendsChanges: deps.lendsChanges }, report.tail);
+  // A mark would move the tail from which a repeated call begins.
+  beginRun(start, deps, writer, report, true);
+  return { report: { ...report, mode: writer.status().mode }, loop: loopOf(writer, deps), writer };
+}
+
+function loopOf(writer: LogWriter, { memory, control, clock, meter, loan }: LogDeps): LogLoop {
+  const monotonicMs = () => clock.monotonicMs();
+  return new LogLoop({ memory, control, writer, monotonicMs, meter, loan });
 }
 
 /** Reads a log without writing to it: its file system drops the changes of recovery. */
@@ -213,7 +268,7 @@ const adviceWithoutFiles = {
 } as const;
 
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
-  const { fileSystem, kernel } = deps;
+  const { kernel } = deps;
   const what = `The superblock of ${start.directory}`;
   const { superblock: before, isLost } = coded(what, () => superblockOf(start, deps));
   // The records of a node go to its journals, and those of a plain store to a backlog.
@@ -222,18 +277,9 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const segmentBytes = segmentBytesFor(start, deps);
   let replayFrom: LogReport['replayFrom'] = null;
   let grownBytes = 0;
-  // Shared by recovery and by the writer that continues the log.
+  let lastBatchPosition = 0;
   const options = {
-    fileSystem,
-    kernel,
-    directory: start.directory,
-    identity: { ...start.identity, incarnation: before.incarnation },
-    syncMode: start.syncMode,
-    segmentBytes,
-    staging: deps.staging,
-    ...spaceKeeping(start, segmentBytes),
-    stateBytes: () => stateBytesOf(start, deps),
-    ...positionKeeping(start, deps),
+    ...segmentOptions(start, deps, { incarnation: before.incarnation, segmentBytes }),
     acceptLoss: start.acceptLoss,
     isExamined: start.isExamined === true,
     ...cut,
@@ -243,6 +289,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     isOfNode: start.journals !== undefined,
     applied: appliedRecordOf(start),
     onRecord: (record: LogRecord) => {
+      lastBatchPosition = record.batchPosition;
       if (backlog !== null) {
         requireOwnState(start, record);
         const needed = record.stream === commandStream && record.index > start.appliedIndex;
@@ -279,7 +326,27 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   // A new log beside an old state gets no mark, or it would look like a truncated log.
   const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
   const mayBeRefused = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
-  return { before, options, recovered, reportOf, replayFrom, mayBeRefused };
+  return { before, options, recovered, reportOf, replayFrom, mayBeRefused, lastBatchPosition };
+}
+
+/** Shared by recovery and by the writer that continues the log. */
+function segmentOptions(
+  start: LogStart,
+  deps: LogFiles,
+  { incarnation, segmentBytes }: Pick<LogReport, 'incarnation' | 'segmentBytes'>,
+) {
+  return {
+    fileSystem: deps.fileSystem,
+    kernel: deps.kernel,
+    directory: start.directory,
+    identity: { ...start.identity, incarnation },
+    syncMode: start.syncMode,
+    segmentBytes,
+    staging: deps.staging,
+    ...spaceKeeping(start, segmentBytes),
+    stateBytes: () => stateBytesOf(start, deps),
+    ...positionKeeping(start, deps),
+  };
 }
 
 function reportRepairs(
@@ -396,13 +463,13 @@ function beginRun(
   start: LogStart,
   deps: LogDeps,
   writer: LogWriter,
-  log: RecoveredLog,
-  mayBeRefused: boolean,
+  log: Pick<RecoveredLog, 'damages' | 'tail'>,
+  isUnmarked: boolean,
 ): Promises {
   const isDamaged = log.damages.length > 0;
   try {
     // Writing to a damaged log before the verdict would hide how much was lost.
-    if (!isDamaged && !mayBeRefused) writer.forceMark();
+    if (!isDamaged && !isUnmarked) writer.forceMark();
     const isKept = log.tail.isEndHidden === true || (isDamaged && refusesLoss(start));
     const what = `The superblock of ${start.directory}`;
     return coded(what, () => raiseBallot(start, deps, isKept ? null : writer));
@@ -465,16 +532,22 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
   const { fileSystem, kernel } = deps;
   const { superblock: before } = superblockOf(start, deps);
   const next = {
-    ...before,
-    sequence: before.sequence + 1,
-    ballot: before.ballot + (start.ballotStep ?? 1),
-    ballotCeiling: ceilingFor(before.ballotCeiling),
+    ...nextRun(before, start),
     logPosition: log?.position ?? before.logPosition,
     // After an accepted loss, the log may restart at a lower sequence.
     firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
   return promisesOf(next);
+}
+
+function nextRun(before: Superblock, { ballotStep = 1 }: LogStart): Superblock {
+  return {
+    ...before,
+    sequence: before.sequence + 1,
+    ballot: before.ballot + ballotStep,
+    ballotCeiling: ceilingFor(before.ballotCeiling),
+  };
 }
 
 type Promises = ReturnType<typeof promisesOf>;

@@ -66,6 +66,7 @@ interface ReplicaServe extends PreparedFolder {
 export interface ServingState {
   readonly loop: StateLoop;
   readonly store: KeyValueStore;
+  readonly applier: Applier;
 }
 
 export interface ServeDeps extends StateDeps {
@@ -103,7 +104,8 @@ export async function serveState(start: StateServe, deps: ServeDeps): Promise<Se
   });
   const replay = start.kind === 'store' ? replayOf(start, applier, deps) : null;
   const options = { control, ring: new RingReader(ring), applier, liveSnapshots };
-  return { loop: new StateLoop(replay === null ? options : { ...options, replay }), store };
+  const loop = new StateLoop(replay === null ? options : { ...options, replay });
+  return { loop, store, applier };
 }
 
 /** Null if the state has all records of the log. */

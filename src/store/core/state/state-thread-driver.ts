@@ -1,4 +1,4 @@
-/** Drives the state in its own thread. */
+/** Drives the state in its own thread, or on its way there (moving-state.ts). */
 import { bufferOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
@@ -9,13 +9,13 @@ import {
 } from '../../../runtime/io/index.js';
 import { type Outcome, outcomeValue, type ThreadPart } from '../../../runtime/pool/index.js';
 import { asThemisError } from '../../../storage/blob/index.js';
-import { BlobReference, type StateControl } from '../../../storage/state/index.js';
+import { BlobReference, type StateControl, type StateMeta } from '../../../storage/state/index.js';
 import type { StateDriver, StateListener } from './state-client.js';
 
 /** Events of the state thread: unreferenced blobs, and the end of its loop with the reason. */
 export type StateThreadEvent =
   /** The manifests of the blobs. */
-  { readonly unreferenced: readonly Uint8Array[] } | { readonly ended: Outcome<null> };
+  { readonly unreferenced: readonly Uint8Array[] } | { readonly ended: Outcome<StateMeta> };
 
 /** The part of the thread's interface that the driver uses. */
 export type StateThread = Omit<ThreadPart, 'request'>;
@@ -105,7 +105,7 @@ function referenceTo(manifest: Uint8Array): BlobReference {
   return new BlobReference(bufferOf(manifest));
 }
 
-function failureOf(ended: Outcome<null>): ThemisError | null {
+function failureOf(ended: Outcome<StateMeta>): ThemisError | null {
   try {
     outcomeValue(ended, 'state');
     return null;

@@ -14,7 +14,7 @@ import {
   openLevelStore,
   StateControl,
 } from '../../../../src/storage/state/index.js';
-import type { StateThreadArgument } from '../../../../src/store/core/backend/state-thread-start.js';
+import type { StateArgument } from '../../../../src/store/core/backend/run-state.js';
 import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
 import { StateClient } from '../../../../src/store/core/state/state-client.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
@@ -47,7 +47,7 @@ async function prepared(directory: string, group = 0) {
   const limit = { segmentBytes: 64 * KiB, tail: { ...tail, offset: 8192 } };
   const folders = { statePath, meta, stream: group, lastIndex: 0 };
   const log = { directory, ...limit, replayFrom: null, metrics: arena.layout() };
-  const argument: StateThreadArgument = {
+  const argument: StateArgument = {
     serve: group === 0 ? { kind: 'store', ...folders, ...log } : { kind: 'replica', ...folders },
     kernel: 'portable',
     ring,

@@ -1,0 +1,25 @@
+/** Decides whether a plain store opens on the event loop; see docs/internals/THREADS.md. */
+import { limits } from '../../../runtime/config/index.js';
+import { type FileSystem, unlessRefused, whyNoThreads } from '../../../runtime/io/index.js';
+import { logDirectory } from '../../../storage/wal/index.js';
+import { findState } from '../state/state-copy.js';
+
+/** Whether an open reads little, not counting the tables of a small state. */
+export function isLightFolder(files: FileSystem, directory: string): boolean {
+  // A store that could never start a thread, or sync, is refused by its open.
+  if (whyNoThreads() !== null || process.permission !== undefined) return false;
+  const stateBytes = () => bytesOf(files, findState(files, directory), /^MANIFEST|\.log$/);
+  const bytes = unlessRefused(() => logBytesOf(files, directory) + stateBytes());
+  return bytes !== null && bytes <= limits.lightOpenBytesMax;
+}
+
+/** Bytes of the segments in a data folder. */
+export function logBytesOf(files: FileSystem, directory: string): number {
+  return bytesOf(files, logDirectory(directory), /\.wal$/);
+}
+
+function bytesOf(files: FileSystem, folder: string, pattern: RegExp): number {
+  if (files.stat(folder) === null) return 0;
+  const names = files.list(folder).filter((name) => pattern.test(name));
+  return names.reduce((sum, name) => sum + (files.stat(`${folder}/${name}`)?.bytes ?? 0), 0);
+}

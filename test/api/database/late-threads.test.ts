@@ -1,0 +1,130 @@
+/** A plain store starts its threads when they have work, and keeps its promises meanwhile. */
+// real-time: programs with real threads and files
+import { execFileSync } from 'node:child_process';
+import { cpSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../src/index.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { testAddon } from '../../fixtures/addon.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+
+const entry = new URL('../../../bundle/index.js', import.meta.url).href;
+/** Five of them move the state to its thread. */
+const filler = 'x'.repeat(limits.lightApplyBytesMax / 4);
+
+/** Runs `body` with the store `db` in a new process, and returns how many threads that started. */
+function threadsOf(folder: string, body: string): number {
+  const program = `import { open } from '${entry}';
+    import assert from 'node:assert';
+    let threads = 0;
+    process.on('worker', () => threads++).on('exit', () => console.log(threads));
+    const db = await open(process.argv[1]);
+    const filler = 'x'.repeat(${filler.length});
+    ${body};
+    await db.close();`;
+  const words = ['--input-type=module', '-e', program, folder];
+  return Number(execFileSync(process.execPath, words, { encoding: 'utf8' }));
+}
+
+async function closedStore(): Promise<string> {
+  const folder = join(temporaryFolder(), 'store');
+  const db = await open(folder);
+  await db.put('key', 'value');
+  await db.close();
+  return folder;
+}
+
+function logFiles(folder: string): Buffer[] {
+  const segments = readdirSync(join(folder, 'log')).filter((name) => name.endsWith('.wal'));
+  const names = ['superblock', ...segments.map((name) => join('log', name))];
+  return names.map((name) => readFileSync(join(folder, name)));
+}
+
+testAddon('a reader starts no thread, and leaves the log as it is', async () => {
+  const folder = await closedStore();
+  const before = logFiles(folder);
+  const reads = `assert.equal(await db.get('key'), 'value');
+    assert.deepEqual(await db.keys().all(), ['key']);
+    assert.equal((await db.health()).verdict, 'healthy')`;
+  assert.is(threadsOf(folder, reads), 0);
+  assert.equal(logFiles(folder), before);
+});
+
+testAddon("a few writes start only the log's thread, in a new store and in an old one", () => {
+  const folder = join(temporaryFolder(), 'store');
+  const puts = `for (let i = 0; i < 20; i++) await db.put('key ' + i, 'value')`;
+  assert.equal([threadsOf(folder, puts), threadsOf(folder, puts)], [1, 1]);
+  assert.is(threadsOf(folder, `assert.equal((await db.keys().all()).length, 20)`), 0);
+});
+
+testAddon("many writes start the state's thread too, even just before a close", async () => {
+  const folder = await closedStore();
+  const batch = `await db.batch([...'abcde'].map((key) => ({ type: 'put', key, value: filler })))`;
+  assert.ok(threadsOf(folder, batch) >= 2);
+  const db = await open(folder);
+  assert.is((await db.info()).recovery.replayedRecords, 0);
+  assert.is(await db.get('e'), filler);
+  await db.close();
+});
+
+testAddon("the log's thread recovers a log that was not closed", async () => {
+  const folder = await closedStore();
+  threadsOf(folder, `await db.put('last', '1'); await db.keys().all(); process.exit()`);
+  assert.ok(threadsOf(folder, `assert.equal(await db.get('last'), '1')`) > 0);
+});
+
+test('a snapshot keeps its values while the state moves, until it is closed', async () => {
+  const db = await open(await closedStore());
+  const snapshot = db.snapshot();
+  await db.put('key', 'before the move');
+  await db.approximateSize('', '~');
+  for (let i = 0; i < 5; i++) await db.put('key', filler);
+  await db.approximateSize('', '~');
+  assert.equal([await db.get('key', { snapshot }), await db.get('key')], ['value', filler]);
+  await snapshot.close();
+  // It waits for the pruning.
+  await db.compactRange('', '~');
+  await db.close();
+});
+
+testAddon(
+  'the first write does not go into a copy that has taken the place of the store',
+  async () => {
+    const folder = await closedStore();
+    cpSync(folder, `${folder}-copy`, { recursive: true });
+    const db = await open(folder);
+    renameSync(folder, `${folder}-moved`);
+    renameSync(`${folder}-copy`, folder);
+    const before = logFiles(folder);
+    assert.is(await db.put('key', 'other').catch(codeOf), 'THEMIS_LOG_FAILED');
+    assert.is((await db.health()).verdict, 'failed');
+    await db.close().catch(codeOf);
+    assert.equal(logFiles(folder), before);
+  },
+);
+
+testAddon(
+  'without a working directory the first write waits, and later ones are refused',
+  async () => {
+    if (process.platform === 'win32') return;
+    const folder = await closedStore();
+    const body = `const fs = process.getBuiltinModule('node:fs');
+    const release = process.argv[1] + '-release';
+    fs.mkdirSync(release);
+    process.chdir(release);
+    fs.rmdirSync(release);
+    const first = db.put('first', '1');
+    await new Promise(setImmediate);
+    await assert.rejects(db.put('second', '1'), { code: 'THEMIS_RESOURCES_EXHAUSTED' });
+    process.chdir('/');
+    await first;
+    await db.put('third', '1');
+    assert.deepEqual(await db.keys().all(), ['first', 'key', 'third'])`;
+    assert.is(threadsOf(folder, body), 1);
+  },
+);
+
+test.run();
