@@ -11,7 +11,7 @@
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { closingError, harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import { type FolderMark, hasMark, markFolder } from '../../runtime/io/index.js';
+import { type FolderMark, hasMark, markFolder, type TimerHandle } from '../../runtime/io/index.js';
 import {
   asThemisError,
   type BlobDraft,
@@ -90,6 +90,8 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   #unreferenced: BlobReference[] = [];
   #deleting: Promise<void> | null = null;
   #collecting: Promise<void> | null = null;
+  #surveyTimer: TimerHandle | null = null;
+  #isUsed = false;
   #isClosed = false;
   #garbageFailure: ThemisError | null = null;
   /** Whether an unreferenced blob stays for another copy of the data folder. */
@@ -133,7 +135,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     ];
   }
 
-  /** Starts the first survey, which a store that is only read leaves until it is asked. */
+  /** Starts the first survey and the scrub. A read-only store leaves them until it is asked. */
   startSurvey(): void {
     const opened = this.#opened;
     if (opened === null || this.#isClosed) return;
@@ -196,10 +198,15 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     const { backend, options } = this.#deps;
     const hasTable = backend.fileSystem.stat(`${options.location}/${tableName}`) !== null;
     const isNamed = options.devices !== undefined || options.spares !== undefined;
-    if (hasTable || isNamed || (await this.#catalog.list(0, 1)).length > 0) await this.#open();
+    if (!hasTable && !isNamed && (await this.#catalog.list(0, 1)).length === 0) return;
+    await this.#openOnce();
+    const { timers, surveyDelayMs } = backend;
+    if (surveyDelayMs === undefined) this.#surveyIfWritable();
+    else this.#surveyTimer = timers.after(surveyDelayMs, () => this.#surveyIfWritable());
   }
 
   async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<BlobDraft> {
+    this.#surveyIfWritable();
     if (this.#opened !== null) return this.#opened.blobs.write(key, value, isStable);
     const ownKey = Uint8Array.from(key);
     const ownValue = isStable ? value : new Uint8Array(value);
@@ -243,6 +250,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
 
   /** Deletes the values that only the history of the log needs. */
   async dropReplaced(): Promise<void> {
+    this.#surveyIfWritable();
     await this.#collecting;
     await this.#deleting;
     this.#opened?.replaced.clear();
@@ -276,6 +284,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   /** Writes nothing afterwards. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#surveyTimer?.cancel();
     this.#unreferenced = [];
     const opened = await this.#opening?.catch(harmless('the opener got the error'));
     await this.#deleting;
@@ -286,7 +295,17 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     await opened?.devices.close();
   }
 
+  #surveyIfWritable(): void {
+    if (!this.#deps.options.readOnly) this.startSurvey();
+  }
+
   #open(): Promise<OpenedLayer> {
+    this.#isUsed = true;
+    this.#surveyIfWritable();
+    return this.#openOnce();
+  }
+
+  #openOnce(): Promise<OpenedLayer> {
     if (this.#isClosed) return Promise.reject(closingError());
     this.#opening ??= this.#openNow().catch((error: unknown) => {
       this.#opening = null;
@@ -311,7 +330,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       });
       const opened = { devices, blobs, repair, replaced };
       this.#opened = opened;
-      if (!options.readOnly) this.startSurvey();
+      if (this.#isUsed) this.#surveyIfWritable();
       return opened;
     } catch (error) {
       await devices.close();

@@ -157,6 +157,8 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     kernel: loadKernel({ force: kernel }),
     ...blobDepsOf(options, compute, devices),
     blobClasses: () => import('./blob-classes.js'),
+    // A short program then starts no compute thread.
+    surveyDelayMs: limits.auditDelayMs,
     defer: setImmediate,
     endOfTurn: atEndOfTick,
     host: nodeHostMeter(),

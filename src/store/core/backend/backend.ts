@@ -49,6 +49,8 @@ export interface Backend extends Runtime {
   fragmentReads(): FragmentReads | null;
   /** Threads that write to devices; started when they are needed. */
   readonly deviceThreads: DeviceThreads;
+  /** Large values that nobody uses are surveyed so long after an open. Default: at once. */
+  readonly surveyDelayMs?: number;
   /** Size of one file of fragments on a device, in bytes. */
   readonly volumeBytes: number;
   /** Runs the tasks of large values in compute threads. */
