@@ -27,10 +27,11 @@ const named = ({ files }: Machine, ending: string) =>
     .filter((path) => path.endsWith(ending))
     .sort();
 
-/** Each put fills a segment. */
+/** A watched store. Each put fills a segment. */
 async function written(): Promise<Machine> {
   const machine = newMachine();
   const { store, backend } = await openOn(machine);
+  await store.history.markWatched();
   for (let n = 1; n <= count; n++) {
     await finished(store.put(bytesOf(`key ${n}`), new Uint8Array(30 * KiB).fill(n)), () =>
       backend.tick(),

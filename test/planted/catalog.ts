@@ -11,6 +11,7 @@ import { engineBugs } from './engine-bugs.js';
 import { erasureBugs } from './erasure-bugs.js';
 import { expiryBugs } from './expiry-bugs.js';
 import { fiveBugs } from './five-bugs.js';
+import { historyBugs } from './history-bugs.js';
 import { immediateBugs } from './immediate-bugs.js';
 import { incrementBugs } from './increment-bugs.js';
 import { invariantBugs } from './invariant-bugs.js';
@@ -56,6 +57,7 @@ export const testedBugs = [
   ...witnessBugs,
   ...commandBugs,
   ...shareBugs,
+  ...historyBugs,
 ];
 
 export const simulatedBugs = [

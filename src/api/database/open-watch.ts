@@ -15,6 +15,7 @@ import {
   checkSignal,
   type KeyBounds,
   levelRange,
+  needsNoHistory,
   type SignalOptions,
   type Sublevel,
   storedRange,
@@ -68,13 +69,14 @@ export interface WatchedDatabase {
   readonly open: () => Promise<PublicStore | null>;
 }
 
-/** Throws THEMIS_CONFIG_INVALID, THEMIS_ABORTED and THEMIS_ACROSS_SHARDS. */
+/** Throws THEMIS_CONFIG_INVALID, THEMIS_ABORTED, THEMIS_READ_ONLY and THEMIS_ACROSS_SHARDS. */
 export function openWatch<K, V>(
   level: WatchedLevel<K, V>,
   { opened, open }: WatchedDatabase,
   options: WatchRange<K> & {
     readonly [putDecoder]?: PutDecoder<V>;
     readonly [watchCheck]?: () => Promise<void>;
+    readonly [needsNoHistory]?: boolean;
   },
 ): Watch<K, V> {
   checkSignal(options.signal);
@@ -89,6 +91,7 @@ export function openWatch<K, V>(
     ...sinceOf(options.since, opened),
     isOrdered: Boolean(options.ordered),
     largeBytesMax: hasValues ? limits.watchCommitBytesMax : undefined,
+    needsNoHistory: options[needsNoHistory] === true,
   };
   const check = options[watchCheck];
   const streamOf = (store: PublicStore) => {

@@ -182,6 +182,9 @@ function watchesIn(keys: SublevelKeys, watches: StoreWatches): StoreWatches {
     get storeId() {
       return watches.storeId;
     },
+    get history() {
+      return watches.history;
+    },
     open: (range, since) => {
       const stream = watches.open(keys.range(range), since);
       return {

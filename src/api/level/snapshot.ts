@@ -9,6 +9,14 @@ import { callerScope } from './calls-beside-tx.js';
 /** abstract-level's types leave out the constructor's options. */
 const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;
 
+/** An internal option of `snapshot` and `watch`: a module uses the result, and no program sees it. */
+export const needsNoHistory = Symbol('needsNoHistory');
+
+interface LevelSnapshotOptions {
+  readonly owner: unknown;
+  readonly [needsNoHistory]?: boolean;
+}
+
 export class ThemisSnapshot extends Snapshot {
   /**
    * In a plain store, reads see every write up to this version and none after it. With `replicas`
@@ -23,7 +31,7 @@ export class ThemisSnapshot extends Snapshot {
   readonly #store: PublicStore;
   readonly #pin: SnapshotPin;
 
-  constructor(options: { owner: unknown }, store: PublicStore) {
+  constructor(options: LevelSnapshotOptions, store: PublicStore) {
     // Before `super`, because it may throw, and the superclass registers the snapshot for closing.
     const version = store.acquireSnapshot();
     super(options);
@@ -32,6 +40,7 @@ export class ThemisSnapshot extends Snapshot {
     this.takenBy = callerScope(store.transactions);
     this.inheritedFrom = inheritedScope(store.transactions);
     this.#pin = store.pins.grant({ kind: 'snapshot' }, () => this.close());
+    if (options[needsNoHistory] !== true) store.watches.history?.retain();
   }
 
   /** When it was taken, by the store's monotonic clock. */

@@ -4,7 +4,7 @@
  */
 import type { AbstractSnapshot } from 'abstract-level';
 import { readExpiry } from '../../api/database/index.js';
-import { encodeTuple, type SignalOptions } from '../../api/level/index.js';
+import { encodeTuple, needsNoHistory, type SignalOptions } from '../../api/level/index.js';
 import { unlessRefused } from '../../runtime/io/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import {
@@ -46,7 +46,7 @@ export async function checkCollection(
   layout: CollectionLayout,
   options: CheckOptions,
 ): Promise<IndexCheck[]> {
-  await using snapshot = db.snapshot();
+  await using snapshot = db.snapshot({ [needsNoHistory]: true });
   return await new CollectionCheck(db, layout, snapshot, options).run();
 }
 

@@ -4,7 +4,7 @@
  * caller vouches for the work of migrations that are functions, and for computed fields.
  */
 import type { Themis } from '../../api/database/index.js';
-import { type SignalOptions, storedParts } from '../../api/level/index.js';
+import { needsNoHistory, type SignalOptions, storedParts } from '../../api/level/index.js';
 import { assert, invalid, latin1, messageOf } from '../../runtime/base/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import { cborEncoding, checkName, optionsAmong, wholeNumber } from '../common/index.js';
@@ -200,7 +200,7 @@ export class UntypedCollection {
     const layout = this.#layout;
     const index = this.#index(query.index);
     const span = spanOfBounds(sortingBy(layout, index), query);
-    await using snapshot = this.#db.snapshot();
+    await using snapshot = this.#db.snapshot({ [needsNoHistory]: true });
     const options = readOptions({ snapshot, signal: this.#signal });
     const current = definitionIn(layout, await this.#db.get(layout.definitionKey, options));
     if (

@@ -7,6 +7,7 @@
  * last for hours. Two suspects never run in one process, whatever their queues.
  */
 import { randomUUID } from 'node:crypto';
+import { needsNoHistory } from '../../api/level/index.js';
 import { codeOf, isThemisError, Waiters } from '../../runtime/base/index.js';
 import { pause } from '../../runtime/io/index.js';
 import { Agenda } from './agenda.js';
@@ -346,7 +347,8 @@ export class Dispatcher {
       return this.#throughOutage(() => slots.keys({ prefix, gte, limit }).all());
     };
     const follow = async (): Promise<void> => {
-      await using watch = slots.watch({ values: false, signal: this.#over.signal });
+      const options = { values: false, signal: this.#over.signal, [needsNoHistory]: true } as const;
+      await using watch = slots.watch(options);
       await watch.started();
       const agenda = await Agenda.read(scan);
       this.#agenda = agenda;

@@ -354,11 +354,12 @@ export class RemoteStore implements PublicStore {
 
   #watchesOf(range: KeyRange, storeId: string | null): Watches {
     const versionAt = async (snapshot?: number): Promise<number> => {
-      if (snapshot === undefined) {
-        return (await this.#link.read(range, (connection) => connection.changes(range))).version;
-      }
+      const openFeed = () => this.#link.read(range, (connection) => connection.changes(range));
+      if (snapshot === undefined) return (await openFeed()).version;
       if (!this.#snapshots.has(snapshot)) throw positionInvalid('a closed snapshot');
-      return (await this.#snapshot(snapshot).taken).at.version;
+      // The owner marks the store as watched when it opens a feed.
+      const [{ at }] = await Promise.all([this.#snapshot(snapshot).taken, openFeed()]);
+      return at.version;
     };
     const get = async (key: Uint8Array): Promise<Uint8Array | undefined> => {
       if (key !== runsKey) return this.get(key);

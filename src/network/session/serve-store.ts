@@ -13,6 +13,7 @@ import {
 } from '../../storage/state/index.js';
 import type { PublicStore, ScanPoint, ShardCommand } from '../../store/contract/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
+import type { ChangeFeed } from '../../store/watch/index.js';
 import {
   type CommandOutcome,
   checkKey,
@@ -116,14 +117,31 @@ function wholeStoreAsShard(store: ServedStore): ServedShard {
       return store.getMany(keys, versionAt(at));
     },
     iterate: (range, at) => store.iterate(range, versionAt(at)),
-    hold: async () => store.acquireSnapshot(),
+    hold: async () => {
+      store.watches.history?.retain();
+      return store.acquireSnapshot();
+    },
     release: (version) => store.releaseSnapshot(version),
     stat: (key) => store.stat(key),
     space: store.space,
     changes: (range) => {
       store.watches.keepReplacedValues?.();
-      return store.changes(range);
+      const marking = store.watches.history?.markWatched();
+      return marking ? feedAfter(marking, store.changes(range)) : store.changes(range);
     },
+  };
+}
+
+/** The version is from before the wait, so that a watch gets the writes that follow its call. */
+async function feedAfter(marking: Promise<void>, opened: Promise<ChangeFeed>): Promise<ChangeFeed> {
+  const feed = await opened;
+  const { version } = feed;
+  await marking;
+  return {
+    version,
+    read: (place, range) => feed.read(place, range),
+    areGone: (keys) => feed.areGone(keys),
+    follow: () => feed.follow(),
   };
 }
 

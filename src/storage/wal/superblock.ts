@@ -14,7 +14,8 @@
  *       80     8  ballotCeiling    no replica of this node promised a ballot that is not lower
  *       88     8  logPosition      the log reached at least this position; 0: not known
  *       96     8  firstSequence    the log needs its segments from this one on; 0: not known
- *      104   404  zero
+ *      104     1  unwatched        1: no reader has a position in the log, which keeps no history
+ *      105   403  zero
  *      508     4  CRC32C of bytes [0, 508)
  *      512  3584  zero
  *
@@ -79,9 +80,14 @@ export interface Superblock extends Identity {
   readonly logPosition: number;
   /** Raised before segments are retired: a log that begins later lost its first files. */
   readonly firstSequence: number;
+  /**
+   * 1 once a reader may have a position in the log, else 0. It is stored inverted, so a folder
+   * counts as watched after a release without this field has opened it.
+   */
+  readonly watched: number;
 }
 
-export type RaisedField = 'version' | 'ballotCeiling' | 'logPosition' | 'firstSequence';
+export type RaisedField = 'version' | 'ballotCeiling' | 'logPosition' | 'firstSequence' | 'watched';
 
 export type SuperblockRead =
   | { readonly kind: 'absent' }
@@ -186,6 +192,7 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
   writeU64(view, 80, superblock.ballotCeiling);
   writeU64(view, 88, superblock.logPosition);
   writeU64(view, 96, superblock.firstSequence);
+  view.setUint8(104, 1 - superblock.watched);
   const sector = block.subarray(0, limits.sectorBytes);
   sealBlock(kernel, sector, { magic, version: superblock.version });
   return block;
@@ -212,6 +219,7 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
     ballotCeiling: readU64(view, 80),
     logPosition: readU64(view, 88),
     firstSequence: readU64(view, 96),
+    watched: view.getUint8(104) === 1 ? 0 : 1,
   };
   return { kind: 'valid', superblock };
 }

@@ -41,16 +41,11 @@ import {
   StateControl,
   SwitchedStore,
 } from '../../storage/state/index.js';
-import {
-  isShortOfSpace,
-  type Log,
-  setSnapshotAside,
-  withWholeReserve,
-} from '../../storage/wal/index.js';
-import { type RecoveryReport, skipLostVersions } from '../contract/index.js';
+import { isShortOfSpace, setSnapshotAside, withWholeReserve } from '../../storage/wal/index.js';
+import { type RecoveryReport, type StoreUse, skipLostVersions } from '../contract/index.js';
 import { unpackPage } from '../watch/index.js';
 import type { Backend, RenewState, SharedDeps, StartedLogClient } from './backend/backend.js';
-import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
+import { createNodeBackend } from './backend/backend-node.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
 import type { OpenState } from './backend/open-state.js';
 import { readOnlyError } from './backend/read-only-error.js';
@@ -61,6 +56,7 @@ import { openFolder, prepareFolder } from './folder/folder.js';
 import { identityName } from './folder/folder-kind.js';
 import type { LogLocation, LogStart } from './log/log-service.js';
 import { commandStream, stagingBytes } from './log/log-terms.js';
+import { WatchHistory } from './log/watch-history.js';
 import { defineMetrics, type EngineMetrics } from './metrics/metric-catalog.js';
 import { PlainStore } from './plain-store.js';
 import { logRepair, stateRepairs } from './start-repairs.js';
@@ -90,6 +86,8 @@ interface StoreOpening {
   readonly calls: CallMeter;
   readonly undo: Undo;
   readonly beganMs: number;
+  /** This open has a reader of the log's history from its start; see watch-history.ts. */
+  readonly hasReader: boolean;
   /** Log and state report to it, once `assemble` has built it. */
   store?: PlainStore;
 }
@@ -122,12 +120,12 @@ interface ServedFolder extends Recovered {
 /** Opens the store of a folder that holds one log. */
 export const openStore = async (
   options: ValidatedOptions,
-  use: Pick<NodeBackendOptions, 'keepsExpired'> = {},
+  use: StoreUse = {},
 ): Promise<PlainStore> => {
   const { readOnly, location, kernel, coder, computeThreads, deviceThreads } = options;
   const { cacheBytes = limits.plainCacheBytes, compression } = options;
   const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, compression, ...use };
-  if (!readOnly) return openStoreOn(createNodeBackend(given), options);
+  if (!readOnly) return openStoreOn(createNodeBackend(given), options, use);
   const { createReadOnlyBackend } = await import('./backend/read-only-backend.js');
   const backend = createReadOnlyBackend(location, given);
   return openStoreOn(backend, { ...options, createIfMissing: false });
@@ -144,6 +142,7 @@ const commandOverheadBytes = 64;
 export async function openStoreOn(
   backend: Backend,
   options: ValidatedOptions,
+  { writesCopy = false }: StoreUse = {},
 ): Promise<PlainStore> {
   const undo = new Undo();
   undo.add(() => backend.close());
@@ -164,6 +163,7 @@ export async function openStoreOn(
       metrics: arena,
     },
     beganMs: backend.clock.monotonicMs(),
+    hasReader: !options.readOnly && (options.archive !== undefined || options.shared || writesCopy),
   };
   countRepairs(backend.events, arena);
   try {
@@ -390,7 +390,7 @@ type LogIndexes = Pick<
 >;
 
 function logStartOf(
-  { backend, options }: StoreOpening,
+  { backend, options, hasReader }: StoreOpening,
   setting: ComputeTarget,
   indexes: LogIndexes,
 ): LogStart {
@@ -403,6 +403,7 @@ function logStartOf(
     inlineCommit: options.inlineCommit,
     segmentBytes: options.segmentBytes,
     historyBytes: options.snapshotLogBytes,
+    mayBeUnwatched: !hasReader,
     compression: options.compression,
     statePath: stateDirectory(setting.directory),
     acceptLoss: options.recovery === 'accept-loss',
@@ -470,6 +471,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     backlog: backlogOf(opening, served),
     options,
     wal,
+    history: new WatchHistory(wal, options, report.isWatched),
     syncMode: () => report.mode,
     audit,
     renewal,
@@ -598,7 +600,7 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
   const { backend, options, metrics } = opening;
   const { log, replicated, survey, report, setting, renewal, repair } = served;
   const { client } = served.state;
-  const checkpoint: Checkpoint = new Checkpoint({
+  return new Checkpoint({
     backend,
     snapshotLogBytes: options.snapshotLogBytes,
     snapshots: survey.snapshots,
@@ -626,10 +628,7 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
       if (options.durability === 'buffered') await log.sync();
       return client.sync();
     },
-    truncateLog: async (index) => {
-      const isKept = checkpoint.newest?.kind === 'links' && (await isWholeLogKept(log, options));
-      if (!isKept) await log.truncate(commandStream, index);
-    },
+    truncateLog: (index) => log.truncate(commandStream, index),
     logBytes: () => log.appendedBytes,
     taken: () => metrics.snapshotsTaken.inc(),
     spaceLeft: () => log.spaceLeft,
@@ -640,18 +639,6 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
     },
     stateDamaged: (error) => repair.readFailed(error),
   });
-  return checkpoint;
-}
-
-/**
- * Whether to keep a log that still begins with the first record. Such a log can rebuild the state
- * without any snapshot, and is kept while it is no larger than a typical compressed history.
- */
-async function isWholeLogKept(log: Log, { snapshotLogBytes }: ValidatedOptions): Promise<boolean> {
-  const { sequence, segments } = await log.status();
-  if (segments !== sequence) return false;
-  const { bytesInUse } = await log.usage();
-  return bytesInUse < Math.min(snapshotLogBytes / 2, log.spaceLeft);
 }
 
 function createAudit(

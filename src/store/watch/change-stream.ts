@@ -57,6 +57,8 @@ export interface ChangeStreamOptions {
   readonly readRuns: (shard: number) => Promise<Runs>;
   /** By shard, where they cannot change while the store is open. */
   readonly fixedRuns: ReadonlyMap<number, Runs>;
+  /** The start waits for it; see HistoryKeeper.markWatched. */
+  readonly marking: Promise<void> | null;
 }
 
 export type StreamStart =
@@ -212,7 +214,7 @@ export class ChangeStream {
 
   /** Synchronous where it can be, so that `position` is defined when the constructor returns. */
   #startAtStore(snapshot: number | undefined): void {
-    const { logs, range, fixedRuns } = this.#options;
+    const { logs, range, fixedRuns, marking } = this.#options;
     const shown = (key: Uint8Array): void => {
       if (isInRange(nameOf(key), range)) this.#skipped.add(keyHashOf(key));
     };
@@ -221,9 +223,9 @@ export class ChangeStream {
       this.#addFirstSources(known);
       return unmatched;
     };
-    if (!logs.shardsOf(range).every((shard) => fixedRuns.has(shard))) {
+    if (marking !== null || !logs.shardsOf(range).every((shard) => fixedRuns.has(shard))) {
       // Runs that are read later cover the versions.
-      const started = Promise.resolve(versions).then(async (known) => {
+      const started = Promise.all([versions, marking]).then(async ([known]) => {
         await this.#readFirstRuns(known);
         return startAt(known);
       });
@@ -234,7 +236,8 @@ export class ChangeStream {
 
   /** Asking the leaders also updates the slot map, which may be older than the position. */
   async #startAtPosition(given: GivenPosition): Promise<StreamState> {
-    const { logs, range } = this.#options;
+    const { logs, range, marking } = this.#options;
+    if (marking !== null) await marking;
     const newest = await this.#retried(() => {
       const asked = logs.shardsOf(range).map(async (shard) => {
         return [shard, await logs.newestOf(shard)] as const;

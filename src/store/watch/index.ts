@@ -40,4 +40,5 @@ export {
   type WatchedLogs,
   type WatchStart,
 } from './watched-logs.js';
+export type { HistoryKeeper } from './watched-values.js';
 export { type StoreWatches, Watches, type WatchSince } from './watches.js';

@@ -9,8 +9,21 @@ import type { BlobReference } from '../../storage/state/index.js';
 import type { CommitStream, RawCommit } from './change-stream.js';
 import type { RawChange } from './subscription.js';
 
-/** The calls of a store that a watch needs for large values. */
+/** A log that keeps its history only for readers. */
+export interface HistoryKeeper {
+  /** Keeps the history from now on, until the store closes. */
+  retain(): void;
+  /**
+   * Keeps the history for good. Null if that is durable already; no position may be shown before.
+   * Throws THEMIS_READ_ONLY.
+   */
+  markWatched(): Promise<void> | null;
+}
+
+/** The calls of a store that a watch needs, beside those of its logs. */
 export interface WatchedStore {
+  /** Absent where the history is always kept, or where another process keeps it. */
+  readonly history?: HistoryKeeper;
   /** Called for each watch that asks for values. */
   keepReplacedValues?(): void;
   whole(reference: BlobReference): Promise<Buffer>;

@@ -17,7 +17,12 @@ import {
   type Versions,
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
-import { FilledStream, type WatchedStore, WatchedValues } from './watched-values.js';
+import {
+  FilledStream,
+  type HistoryKeeper,
+  type WatchedStore,
+  WatchedValues,
+} from './watched-values.js';
 
 /** Without a position or a snapshot, a watch begins at its call. */
 export interface WatchSince {
@@ -28,6 +33,8 @@ export interface WatchSince {
   readonly isOrdered?: boolean;
   /** Most bytes of large values in a commit. Without it, the stream reads no large value. */
   readonly largeBytesMax?: number | undefined;
+  /** The watch of a module, which saves no position and can start again after a gap. */
+  readonly needsNoHistory?: boolean;
 }
 
 export interface StoreWatches {
@@ -40,7 +47,9 @@ export interface StoreWatches {
    * in the original folders.
    */
   readonly originalEnds?: readonly number[] | undefined;
-  /** Throws THEMIS_CONFIG_INVALID, THEMIS_REVISION_COMPACTED and THEMIS_ACROSS_SHARDS. */
+  /** See WatchedStore. */
+  readonly history?: HistoryKeeper | undefined;
+  /** Throws THEMIS_CONFIG_INVALID, THEMIS_READ_ONLY and THEMIS_ACROSS_SHARDS. */
   open(range: KeyRange, since?: WatchSince): CommitStream;
   /** By group, the records under `runsKey` of the range's shards, in Base64; null for others. */
   runRecords?(range: KeyRange): Promise<(string | null)[]>;
@@ -72,6 +81,10 @@ export class Watches implements StoreWatches {
 
   get storeId(): string | null {
     return this.logs.storeId;
+  }
+
+  get history(): HistoryKeeper | undefined {
+    return this.#store.history;
   }
 
   /**
@@ -108,6 +121,7 @@ export class Watches implements StoreWatches {
       readerOf: (shard) => this.#readerOf(shard),
       readRuns: (shard) => this.#readRuns(shard),
       fixedRuns: this.fixedRuns,
+      marking: since.needsNoHistory ? null : (this.history?.markWatched() ?? null),
     };
     const stream = new ChangeStream(options, start);
     if (bytesMax === undefined) return stream;

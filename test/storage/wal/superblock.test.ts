@@ -45,6 +45,7 @@ function superblockOf(sequence: number, change: Partial<Superblock> = {}): Super
     ballotCeiling: 2 ** 51 + sequence,
     logPosition: 2 ** 50 + sequence,
     firstSequence: 2 ** 49 + sequence,
+    watched: sequence % 2,
     ...change,
   };
 }

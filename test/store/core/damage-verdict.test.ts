@@ -21,6 +21,7 @@ function reportOf(overrides: Partial<LogReport> & { readonly batchNumber?: numbe
     missing: [],
     ballotCeiling: 0,
     isSuperblockLost: false,
+    isWatched: true,
     firstIndex: 1,
     lastIndex: 200,
     segmentBytes: 65_536,

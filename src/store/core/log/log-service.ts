@@ -64,8 +64,10 @@ export interface LogStart {
   readonly segmentBytes?: number | undefined;
   /** Default limits.segmentBytes. */
   readonly newSegmentBytes?: number | undefined;
-  /** See SegmentStoreDeps. */
+  /** See SegmentStoreDeps. It applies only to a log that is watched. */
   readonly historyBytes?: number;
+  /** Leaves the superblock's `watched` as it is. Default: this start raises it. */
+  readonly mayBeUnwatched?: boolean;
   readonly compression?: boolean;
   /** Least size of the file that keeps space for the next open; null for no file. Default 0. */
   readonly reserveBytes?: number | null;
@@ -113,6 +115,8 @@ export interface LogReport extends Pick<RecoveredLog, ReportedField> {
   readonly ballotCeiling: number;
   /** It was missing or damaged, so the log may have lost its end unnoticed. */
   readonly isSuperblockLost: boolean;
+  /** See Superblock.watched. */
+  readonly isWatched: boolean;
   /** Higher at every start of this node. */
   readonly boot: number;
   /** First and last index of the command stream in the log; both 0 when it is empty. */
@@ -199,6 +203,8 @@ export function findSoundLog(start: LogStart, deps: LogFiles): FoundLog | null {
   const { tail, damages, missing, streams } = recovered;
   const isSound = !isChanged && damages.length + missing.length === 0 && !read.mayBeRefused;
   const isApplied = (streams.get(commandStream)?.lastIndex ?? 0) === start.appliedIndex;
+  // The mark of a first reader must be durable before the store gives out a position.
+  if (isWatched(start, before) && before.watched === 0) return null;
   if (!isSound || !isApplied || lastBatchPosition >= before.logPosition) return null;
   const path = `${logDirectory(start.directory)}/${segmentName(tail.sequence)}`;
   openInMode(deps.fileSystem, path, start.syncMode).close();
@@ -279,7 +285,11 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   let grownBytes = 0;
   let lastBatchPosition = 0;
   const options = {
-    ...segmentOptions(start, deps, { incarnation: before.incarnation, segmentBytes }),
+    ...segmentOptions(start, deps, {
+      incarnation: before.incarnation,
+      segmentBytes,
+      isWatched: isWatched(start, before),
+    }),
     acceptLoss: start.acceptLoss,
     isExamined: start.isExamined === true,
     ...cut,
@@ -307,6 +317,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const reportOf = (run: RunReport): LogReport => ({
     ...run,
     isSuperblockLost: isLost,
+    isWatched: isWatched(start, before),
     firstIndex: stream?.firstIndex ?? 0,
     lastIndex: stream?.lastIndex ?? 0,
     segmentBytes,
@@ -333,7 +344,11 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
 function segmentOptions(
   start: LogStart,
   deps: LogFiles,
-  { incarnation, segmentBytes }: Pick<LogReport, 'incarnation' | 'segmentBytes'>,
+  {
+    incarnation,
+    segmentBytes,
+    isWatched,
+  }: Pick<LogReport, 'incarnation' | 'segmentBytes' | 'isWatched'>,
 ) {
   return {
     fileSystem: deps.fileSystem,
@@ -343,7 +358,7 @@ function segmentOptions(
     syncMode: start.syncMode,
     segmentBytes,
     staging: deps.staging,
-    ...spaceKeeping(start, segmentBytes),
+    ...spaceKeeping(start, segmentBytes, isWatched),
     stateBytes: () => stateBytesOf(start, deps),
     ...positionKeeping(start, deps),
   };
@@ -364,10 +379,15 @@ function reportRepairs(
   repaired?.({ kind: torn === null ? 'log' : 'crash', path: removed.file, what });
 }
 
+function isWatched({ mayBeUnwatched }: LogStart, before: Superblock): boolean {
+  return mayBeUnwatched !== true || before.watched === 1;
+}
+
 /** The sizes of the log's ballast, reserve and history; see wal/space-plan.ts. */
 function spaceKeeping(
   { reserveBytes = 0, journals, historyBytes, compression }: LogStart,
   segmentBytes: number,
+  keepsHistory: boolean,
 ) {
   // Room for a few whole segments: any record may need one, and votes queue behind it.
   const reserveBytesMax = limits.nodeReserveParts * segmentBytes;
@@ -376,7 +396,7 @@ function spaceKeeping(
     ...(reserveBytes !== null && { reserveBytes: Math.min(reserveBytes, reserveBytesMax) }),
     // A node gives nearly all of its reserve to segments, because it cannot vote without its log.
     keptShare: journals === undefined ? undefined : 1 / limits.nodeReserveParts,
-    historyBytes,
+    historyBytes: keepsHistory ? historyBytes : 0,
     compression,
   };
 }
@@ -518,7 +538,7 @@ function superblockOf(start: LogStart, deps: LogFiles) {
     throw new ThemisError(isDamaged ? 'THEMIS_SUPERBLOCK_CORRUPT' : ifMissing, message);
   }
   if (isDamaged) fileSystem.rename(path, `${path}.broken`);
-  const superblock = firstSuperblock(start.identity);
+  const superblock = { ...firstSuperblock(start.identity), watched: isLost ? 1 : 0 };
   writeSuperblock(fileSystem, path, kernel, superblock);
   if (isLost) deps.repaired?.({ kind: 'superblock', path, what: 'it was lost, and was replaced' });
   return { superblock, isLost };
@@ -536,6 +556,7 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
     logPosition: log?.position ?? before.logPosition,
     // After an accepted loss, the log may restart at a lower sequence.
     firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
+    watched: isWatched(start, before) ? 1 : 0,
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
   return promisesOf(next);
@@ -557,7 +578,7 @@ function promisesOf({ ballot, sequence: boot, incarnation, ballotCeiling }: Supe
 }
 
 /** The superblock of a new folder, without promises. */
-function firstSuperblock(identity: Identity): Superblock {
+function firstSuperblock(identity: Identity): Omit<Superblock, 'watched'> {
   const { clusterId, nodeId } = identity;
   return {
     version: superblockVersions.plain,

@@ -23,13 +23,13 @@ async function firstSince(db: Themis, since: string | undefined): Promise<string
 /** Resolves with the position after five writes. */
 async function writeAndClose(db: Themis): Promise<string | undefined> {
   await fill(db, 'lost', 5);
-  const { position } = db.watch();
+  const position = await db.watch().started();
   await db.close();
   return position;
 }
 
 async function checkRecovered(db: Themis, lost: string | undefined): Promise<void> {
-  const { position } = db.watch();
+  const position = await db.watch().started();
   await fill(db, 'new', 20);
   for (let opens = 0; opens < 2; opens++) {
     await db.open();

@@ -51,6 +51,8 @@ test('each gets the commits of its range once, also when it resumes at its posit
   const property = fc.property(actions, async (all) => {
     const world = await openWorld(undefined, options);
     const { db } = world;
+    // Later watches have their position from their call on.
+    await db.watch().started();
     const watchers: Watcher[] = [];
     let [count, floods] = [0, 0];
     const write = (keys: readonly string[], bytes = 0): Promise<void> => {

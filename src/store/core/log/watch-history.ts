@@ -1,0 +1,63 @@
+/**
+ * Decides whether the log of a plain store keeps a history. Only a reader needs one.
+ *
+ *   reader                                   the history is kept
+ *   a watch of the program                   for good: its position may be saved anywhere
+ *   an archive, a shared handle, a backup    for good; the open marks the store (open-store.ts)
+ *   a snapshot of the program                until the store closes: a watch may begin at it
+ *
+ * The superblock has the mark. It is durable before a watch shows its first position.
+ */
+import { harmless, ThemisError } from '../../../runtime/base/index.js';
+import type { ValidatedOptions } from '../../../runtime/config/index.js';
+import type { Log } from '../../../storage/wal/index.js';
+import type { HistoryKeeper } from '../../watch/index.js';
+import { commandStream } from './log-terms.js';
+
+type HistoryLog = Pick<Log, 'retainHistory' | 'raiseInSuperblock'>;
+type HistoryOptions = Pick<ValidatedOptions, 'snapshotLogBytes' | 'readOnly'>;
+
+export class WatchHistory implements HistoryKeeper {
+  readonly #log: HistoryLog;
+  readonly #options: HistoryOptions;
+  #isRetained: boolean;
+  #isWatched: boolean;
+  #marking: Promise<void> | null = null;
+
+  /** `isWatched`: the log has started with the mark, and so with its history. */
+  constructor(log: HistoryLog, options: HistoryOptions, isWatched: boolean) {
+    this.#log = log;
+    this.#options = options;
+    this.#isRetained = isWatched;
+    this.#isWatched = isWatched;
+  }
+
+  /** The log takes requests in order, so this one precedes the truncation of any later record. */
+  retain(): void {
+    if (this.#isRetained || this.#options.readOnly) return;
+    this.#isRetained = true;
+    const retained = this.#log.retainHistory(commandStream, this.#options.snapshotLogBytes);
+    retained.catch(harmless('a log that has ended truncates nothing'));
+  }
+
+  markWatched(): Promise<void> | null {
+    if (this.#isWatched) return null;
+    if (this.#options.readOnly) throw neverWatched();
+    this.retain();
+    this.#marking ??= this.#mark();
+    this.#marking.catch(harmless('a watch that is read rejects with the error'));
+    return this.#marking;
+  }
+
+  async #mark(): Promise<void> {
+    await this.#log.raiseInSuperblock('watched', 1);
+    this.#isWatched = true;
+  }
+}
+
+function neverWatched(): ThemisError {
+  const message =
+    'This store has never had a watch, so it keeps no history, and a read-only open cannot ' +
+    'change that. Open it once without readOnly, and await db.watch().started().';
+  return new ThemisError('THEMIS_READ_ONLY', message);
+}
