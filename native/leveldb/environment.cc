@@ -107,6 +107,7 @@ class Environment : public FolderEnvironment {
   void Schedule(void (*run)(void*), void* db) override { scheduler_.schedule(run, db); }
   void hurry() override { scheduler_.hurry(); }
   void begin_compactions() override { scheduler_.begin(); }
+  bool hold_compactions() override { return scheduler_.hold(); }
 
   // Tables and logs are large, and their names are never reused (patch 37). The name of a MANIFEST
   // that could not be written is reused by the next attempt.

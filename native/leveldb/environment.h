@@ -16,6 +16,7 @@ class FolderEnvironment : public leveldb::EnvWrapper {
   // See Scheduler.
   virtual void hurry() = 0;
   virtual void begin_compactions() = 0;
+  virtual bool hold_compactions() = 0;
 
   // Tables that reads and compactions have repaired.
   std::atomic<uint32_t> repairs{0};

@@ -10,6 +10,7 @@
 #endif
 
 #include <mutex>
+#include <utility>
 
 #include "internals.h"
 
@@ -25,6 +26,9 @@ struct Scheduler::Shared {
   uint64_t serial = 0;
   // The folder is in the queue of the thread for compactions.
   bool awaits_turn = false;
+  bool is_held = false;
+  // Two for a moment: a job schedules the next one before it returns.
+  int running = 0;
 };
 
 namespace {
@@ -59,10 +63,14 @@ void run_job(void* owned) {
     const std::lock_guard<std::mutex> lock(shared.mutex);
     const bool is_turn = ticket->serial == kAnyJob;
     if (is_turn) shared.awaits_turn = false;
-    if (is_turn || shared.serial == ticket->serial) std::swap(run, shared.run);
+    if (is_turn ? !shared.is_held : shared.serial == ticket->serial) std::swap(run, shared.run);
+    if (run == nullptr) return;
     db = shared.db;
+    shared.running += 1;
   }
-  if (run != nullptr) run(db);
+  run(db);
+  const std::lock_guard<std::mutex> lock(shared.mutex);
+  shared.running -= 1;
 }
 
 // Under the mutex.
@@ -127,7 +135,14 @@ void Scheduler::hurry() {
 
 void Scheduler::begin() {
   const std::lock_guard<std::mutex> lock(shared_->mutex);
+  if (std::exchange(shared_->is_held, false)) await_turn(shared_);
   begin_now(shared_);
+}
+
+bool Scheduler::hold() {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->is_held = true;
+  return shared_->running > 0;
 }
 
 }  // namespace themis::store

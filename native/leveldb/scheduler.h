@@ -23,8 +23,11 @@ class Scheduler {
   void schedule(void (*run)(void*), void* db);
   // Moves the job that waits, if any, to the thread for memtables.
   void hurry();
-  // Ends the first half second.
+  // Ends the first half second, and a hold.
   void begin();
+  // No compaction begins until `begin`. Returns whether a job still runs. A hold must be short:
+  // LevelDB stops writes and flushes while level 0 is full.
+  bool hold();
 
   struct Shared;
 

@@ -97,6 +97,8 @@ class Store {
   bool has_room() const;
   // Ends the delay of compactions after the open (scheduler.h), for a caller that waits for them.
   void begin_compactions() const;
+  // See Scheduler::hold.
+  bool hold_compactions() const;
   // Compacts the key range, dropping versions that no snapshot sees.
   void compact(const leveldb::Slice& from, const leveldb::Slice& to) const;
   // Takes the next step of deletions.h.

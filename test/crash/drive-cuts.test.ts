@@ -10,6 +10,7 @@ const cases: readonly (readonly [FileSystemKind, WritersName, cuts: number])[] =
   ['ext4', 'logs', 2],
   ['ext4', 'full', 2],
   ['ext4', 'links', 4],
+  ['ext4', 'closes', 4],
   ['xfs', 'logs', 1],
   ['btrfs', 'replicas', 1],
 ];

@@ -23,7 +23,10 @@ import {
 
 const program = fileURLToPath(new URL('../fixtures/ledger-child.js', import.meta.url));
 
-type Writers = Pick<LedgerJob, 'options' | 'workers' | 'valueBytes' | 'window' | 'stopAt'>;
+type Writers = Pick<
+  LedgerJob,
+  'options' | 'workers' | 'valueBytes' | 'window' | 'stopAt' | 'closesAfter'
+>;
 
 /** The log is truncated all the time. */
 const options = { segmentBytes: 4 * MiB, snapshotLogBytes: 64 * KiB } as const;
@@ -40,6 +43,7 @@ const writers = {
   snapshots: { options, ...inLog, stopAt: 'snapshots/' },
   links: { options: largeOptions, ...large, stopAt: 'snapshots/' },
   'replica links': { options: { ...largeOptions, replicas: 1 }, ...large, stopAt: 'snapshots/' },
+  closes: { options: {}, ...large, stopAt: '^(snapshots|log)/', closesAfter: 5 },
   default: { options: {}, ...inLog, stopAt: logs },
   replicas: { options: { ...options, replicas: 3 }, ...inLog, stopAt: logs },
   devices: { options, workers: 8, valueBytes: MiB, window: 2, stopAt: 'volumes/' },

@@ -4,6 +4,7 @@ import { createCipheriv } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { open, type Themis, type ThemisOptions } from '../../src/index.js';
+import { StoreRest } from '../../src/store/core/upkeep/store-rest.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const valueBytes = 2_000;
@@ -38,8 +39,19 @@ export async function largeStore(options: ThemisOptions = {}): Promise<string> {
   await db.compactRange('', '~');
   await db.takeSnapshot();
   await load(db, records - 1_000, records);
-  await db.close();
+  await closeWithLog(db);
   return folder;
+}
+
+/** Closes a store as if the close had missed its deadline: log and snapshot stay as they are. */
+export async function closeWithLog(db: { close(): Promise<void> }): Promise<void> {
+  const { beforeClose } = StoreRest.prototype;
+  StoreRest.prototype.beforeClose = async () => undefined;
+  try {
+    await db.close();
+  } finally {
+    StoreRest.prototype.beforeClose = beforeClose;
+  }
 }
 
 /** Keeps hard links. */

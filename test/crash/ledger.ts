@@ -24,6 +24,8 @@ export interface LedgerJob {
    * When the process stops itself: `full-disk`, or a pattern of the files that the store begins.
    */
   readonly stopAt: string;
+  /** Closes and reopens the store after so many batches of each worker; stops only in a close. */
+  readonly closesAfter?: number;
   /** File that gets a line for each acknowledged change. Null: read, write once more, close. */
   readonly acknowledgements: string | null;
 }

@@ -18,4 +18,12 @@ export const historyBugs: readonly PlantedBug[] = [
     test: 'test/api/database/watch/history.test.js',
     expects: 'a watch begins at a snapshot',
   },
+  {
+    name: 'a close drops the history of a watched store',
+    file: 'src/store/core/log/watch-history.js',
+    find: '!this.#isRetained || this.#isWatched || this.#marking !== null',
+    replace: '!this.#isRetained',
+    test: 'test/crash/closing.test.js',
+    expects: 'a close leaves the log of a watched store',
+  },
 ];

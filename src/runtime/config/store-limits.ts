@@ -155,6 +155,8 @@ export const clearFollowsMarkMs = 200;
 export const expiryLagMs = 2_000;
 /** Longest wait of a close for its share of the deletion of expired values. */
 export const closeSweepMs = 1_000;
+/** Longest wait of a close for the snapshot that replaces its log. */
+export const closeRestMs = 750;
 /** Files that one step of the audit looks at, however short they are. Snapshots wait for a step. */
 export const auditStepFilesMax = 64;
 /** Delay before a failed rebuild of a state is tried again; it doubles up to the maximum. */

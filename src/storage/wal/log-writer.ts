@@ -61,6 +61,8 @@ export interface LogUsage {
   readonly spares: number;
   readonly ballast: 'kept' | 'released';
   readonly bytesInUse: number;
+  /** The part of it in the segments that recovery may read. */
+  readonly segmentsBytes: number;
 }
 
 type WriterState =
@@ -374,7 +376,8 @@ export class LogWriter {
   /** Examines every file of the log, which delays the next batch. */
   usage(): LogUsage {
     const store = this.#store;
-    return { spares: store.spares(), ballast: store.ballast, bytesInUse: store.bytesInUse() };
+    const bytes = { bytesInUse: store.bytesInUse(), segmentsBytes: store.bytesInUse('.wal') };
+    return { spares: store.spares(), ballast: store.ballast, ...bytes };
   }
 
   /** Makes no system call. */

@@ -472,6 +472,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     options,
     wal,
     history: new WatchHistory(wal, options, report.isWatched),
+    firstSequence: report.tail.sequence,
     syncMode: () => report.mode,
     audit,
     renewal,
@@ -494,7 +495,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   store.expiries.start();
   const polls = backend.timers.every(limits.healthPollMs, () => store.poll());
   undo.add(async () => polls.cancel());
-  const cleanup = new IdleCleanup({ backend, log: wal, shards: () => [store.space] });
+  const cleanup = new IdleCleanup({ backend, log: wal, shards: () => [store.rest] });
   undo.add(async () => cleanup.close());
   return store;
 }

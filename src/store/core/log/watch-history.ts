@@ -36,8 +36,18 @@ export class WatchHistory implements HistoryKeeper {
   retain(): void {
     if (this.#isRetained || this.#options.readOnly) return;
     this.#isRetained = true;
-    const retained = this.#log.retainHistory(commandStream, this.#options.snapshotLogBytes);
-    retained.catch(harmless('a log that has ended truncates nothing'));
+    this.#keep(this.#options.snapshotLogBytes);
+  }
+
+  get isKept(): boolean {
+    return this.#isRetained;
+  }
+
+  /** At a close: ends the history that only snapshots have needed. */
+  release(): void {
+    if (!this.#isRetained || this.#isWatched || this.#marking !== null) return;
+    this.#isRetained = false;
+    this.#keep(0);
   }
 
   markWatched(): Promise<void> | null {
@@ -47,6 +57,11 @@ export class WatchHistory implements HistoryKeeper {
     this.#marking ??= this.#mark();
     this.#marking.catch(harmless('a watch that is read rejects with the error'));
     return this.#marking;
+  }
+
+  #keep(bytes: number): void {
+    const retained = this.#log.retainHistory(commandStream, bytes);
+    retained.catch(harmless('a log that has ended truncates nothing'));
   }
 
   async #mark(): Promise<void> {

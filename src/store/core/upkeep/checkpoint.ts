@@ -100,6 +100,7 @@ export class Checkpoint {
   #pass: BackgroundPass | null = null;
   #failure: ThemisError | null = null;
   #closed = false;
+  #isHurried = false;
   #shedding: Promise<void> | null = null;
   /** The log was shed up to this index, so older snapshots cannot rebuild the state. */
   #shedIndex: number;
@@ -125,6 +126,11 @@ export class Checkpoint {
   /** Takes a snapshot at the next commit. */
   want(): void {
     this.#takenAtBytes = Number.NEGATIVE_INFINITY;
+  }
+
+  /** A close waits, so no snapshot yields to other work from now on. */
+  hurry(): void {
+    this.#isHurried = true;
   }
 
   get failure(): ThemisError | null {
@@ -348,7 +354,10 @@ export class Checkpoint {
     const { stop } = this;
     const overdueBytes = this.logBytes + this.#interval() / 8;
     const isBlocking = (): boolean =>
-      this.logBytes > overdueBytes || !this.mayCompact || backend.computeQueued() > 0;
+      this.#isHurried ||
+      this.logBytes > overdueBytes ||
+      !this.mayCompact ||
+      backend.computeQueued() > 0;
     const pass = backend.background.begin('snapshot', { isRequested, isBlocking });
     this.#pass = pass;
     const inThread = () => pass.inThread((throttle) => write({ kind, stop, throttle }));

@@ -7,6 +7,7 @@
  *   3  renews each linked snapshot that keeps replaced tables, or much log;
  *   4  lets the log compress its history, and shrink its spares, ballast and reserve.
  *
+ * A plain store also replaces its log by a snapshot (store-rest.ts).
  * Compactions go on for a while after the last write, so a long pause has several cleanups.
  */
 import { limits } from '../../../runtime/config/index.js';

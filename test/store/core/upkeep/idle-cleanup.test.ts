@@ -62,7 +62,7 @@ test('cleanups follow a pause ever more rarely, and never writes or a full disk'
   assert.equal(await restsAfter([0], ok, MiB), [], 'writes resume during the cleanup');
 });
 
-test('a paused store keeps no replaced table, no log of LevelDB and small reserves', async () => {
+test('a paused store keeps no replaced table, no long log and small reserves', async () => {
   const folder = join(temporaryFolder(), 'store');
   const { timers, endPeriod } = pauseTimers();
   const options = validateOptions(folder, {});
@@ -96,6 +96,11 @@ test('a paused store keeps no replaced table, no log of LevelDB and small reserv
     endPeriod();
     await until('the reserve shrinks', () => statSync(join(folder, 'log/reserve')).size === MiB);
     assert.equal(replaced(), []);
+    if (backend.repairsTables)
+      assert.equal(
+        filesIn('log', '.wal').map(({ size }) => size),
+        [256 * KiB],
+      );
     assert.ok(filesIn('state', '.log').every(({ size }) => size < 64 * KiB));
     assert.ok((await folderBytes(folder)) < before);
   } finally {
