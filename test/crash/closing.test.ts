@@ -1,6 +1,6 @@
 // real-time: stores on real files and on a small disk, and processes that are killed
 /** A close brings a store to rest, and loses nothing wherever it ends. See also drive-cuts.ts. */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, rmSync, statfsSync, statSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -162,6 +162,12 @@ test('a kill at any change of the log or the snapshots in a close loses nothing'
   }
 });
 
+function fill(mount: string, leftBytes: number): void {
+  const { bavail, bsize } = statfsSync(mount);
+  const filler = Buffer.alloc(bavail * bsize - leftBytes);
+  unlessRefused(() => writeFileSync(join(mount, 'filler'), filler), 'ENOSPC');
+}
+
 for (const freeMebibytes of [0, 4, 24, 48]) {
   test(`a close with ${freeMebibytes} MiB of free space loses nothing`, async () => {
     const isRun = await withSmallDisk('tmpfs', 160, async (mount) => {
@@ -170,14 +176,28 @@ for (const freeMebibytes of [0, 4, 24, 48]) {
       await load(db, 0, records);
       // A scan on a full disk fails while the state lags.
       await db.contents();
-      const { bavail, bsize } = statfsSync(mount);
-      const filler = Buffer.alloc(bavail * bsize - freeMebibytes * MiB);
-      unlessRefused(() => writeFileSync(join(mount, 'filler'), filler), 'ENOSPC');
+      fill(mount, freeMebibytes * MiB);
       await db.close();
       await checkRecords(folder);
     });
     if (!isRun) console.log('skip: a close on a full disk: needs to mount a tmpfs');
   });
 }
+
+test('a full disk opens after a close that has interrupted a move of the state', async () => {
+  const isRun = await withSmallDisk('tmpfs', 160, async (mount) => {
+    const folder = join(mount, 'store');
+    const db = await open(folder);
+    await load(db, 0, records);
+    await db.close();
+    await db.open();
+    await load(db, 0, 100);
+    await db.close();
+    execFileSync('cp', ['-al', join(folder, 'state'), join(folder, 'state.copying')]);
+    fill(mount, 0);
+    await checkRecords(folder);
+  });
+  if (!isRun) console.log('skip: an open on a full disk: needs to mount a tmpfs');
+});
 
 test.run();

@@ -26,6 +26,8 @@ export const nodeFileName = 'node';
 export const memberName = 'member';
 export const clusterName = 'cluster';
 export const lostName = 'lost';
+/** Temporary folder of a state that is being copied or rebuilt. */
+export const stateCopyingName = 'state.copying';
 export const workName = '.themis-new';
 /** A node's log of administrative calls; full files get a number. It may precede the identity. */
 export const auditFileName = 'audit.log';

@@ -39,6 +39,7 @@ import {
   isEmptyFolder,
   isNameOfData,
   isNodeName,
+  stateCopyingName,
 } from './folder-kind.js';
 import { acquireFolderLock, type FolderLock } from './folder-lock.js';
 
@@ -92,7 +93,12 @@ async function separate(files: OwnerFiles, directory: string): Promise<void> {
   }
   // A full or failed drive must not stop the open; the next open tries again.
   for (const link of shared.folders) unlessRefused(() => ownLink(files, directory, link));
-  for (const file of shared.files) await replaceByCopy(`${directory}/${file}`);
+  if (shared.files.length === 0) return;
+  // An interrupted move of the state leaves links too, and a full disk has no room to copy them.
+  fileSystem.removeTree(`${directory}/${stateCopyingName}`);
+  for (const file of findShared(fileSystem, directory).files) {
+    await replaceByCopy(`${directory}/${file}`);
+  }
 }
 
 /** Makes a locked folder the owner of its linked subfolders, and returns their paths. */

@@ -5,12 +5,12 @@
 import { codeOf } from '../../../runtime/base/index.js';
 import { copyFolder, type FileSystem, removeFolder } from '../../../runtime/io/index.js';
 import { type FolderFiles, removeUnusedTables } from '../../../storage/tables/index.js';
+import { stateCopyingName } from '../folder/folder-kind.js';
 
 const movedName = /^state\.(\d+)$/;
 
-/** Temporary folder of a state that is being copied or rebuilt. */
 export function copyingPath(directory: string): string {
-  return `${stateDirectory(directory)}.copying`;
+  return `${directory}/${stateCopyingName}`;
 }
 
 /** Numbers of the folders that the state moved to, ascending. */
