@@ -134,9 +134,10 @@ test('a client of grpc-js calls our server', async () => {
     const credentials = encrypted
       ? ChannelCredentials.createSsl(ca, secret, own)
       : ChannelCredentials.createInsecure();
+    const named = issueFor(node(1), { hosts: ['localhost'] });
     let aborted: Promise<void> | null = null;
     const { server, close } = await startFixture({
-      certificates: encrypted ? await new TestFolder().open() : null,
+      certificates: encrypted ? await new TestFolder('node', named).open() : null,
       handlers: {
         get: async ({ key }, { signal }) => {
           const end = new Promise<void>((resolve) => {
@@ -150,12 +151,16 @@ test('a client of grpc-js calls our server', async () => {
         },
       },
     });
-    const calls = new GrpcJsClient(`127.0.0.1:${server.port}`, credentials);
-    await checkCalls(calls);
-    assert.ok(aborted !== null);
-    await aborted;
-    calls.close();
-    await close();
+    // grpc-js sends the host as the name for TLS, and Node.js refuses an address there.
+    const calls = new GrpcJsClient(`localhost:${server.port}`, credentials);
+    try {
+      await checkCalls(calls);
+      assert.ok(aborted !== null);
+      await aborted;
+    } finally {
+      calls.close();
+      await close();
+    }
   }
 });
 

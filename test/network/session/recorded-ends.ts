@@ -373,6 +373,7 @@ export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
       const entry = { key: b('a'), pointer: b('1k'), record: b('..1 record') };
       return condition !== undefined && visitJoined([entry], join, visitor);
     },
+    watches: {},
     acquireSnapshot: () => 300,
     releaseSnapshot: ignores,
     metrics: gives('up 1'),

@@ -7,7 +7,6 @@
  * so its period is at least 2^32, and no operation leaves 32-bit integers. Not for secrets.
  */
 import { randomBytes } from 'node:crypto';
-import { closeSync, openSync, readSync } from 'node:fs';
 import { assert } from '../../base/index.js';
 import type { Random, RandomStream } from './random.js';
 
@@ -98,20 +97,5 @@ class Sfc32Stream implements RandomStream {
 
 /** Seeds itself from the operating system. For jitter and identifiers of files; not for secrets. */
 export function systemRandom(): Random {
-  return seededRandom((readDevice() ?? randomBytes(8)).readBigUInt64LE());
-}
-
-/** Saves loading node:crypto. Null without the device, a permission or a file descriptor. */
-function readDevice(): Buffer | null {
-  if (process.platform === 'win32') return null;
-  try {
-    const [device, bytes] = [openSync('/dev/urandom', 'r'), Buffer.alloc(8)];
-    try {
-      return readSync(device, bytes) === bytes.length ? bytes : null;
-    } finally {
-      closeSync(device);
-    }
-  } catch {
-    return null;
-  }
+  return seededRandom(randomBytes(8).readBigUInt64LE());
 }
