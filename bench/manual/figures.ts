@@ -135,6 +135,22 @@ export const writes: Table = {
   ],
 };
 
+export const metering: Table = {
+  name: 'metering',
+  columns: {
+    Themis: ['themis'],
+    'SQLite, with a batcher': ['better-sqlite3-group'],
+    SQLite: ['better-sqlite3'],
+  },
+  peers: ['SQLite, with a batcher', 'SQLite'],
+  figures: of(
+    'metering',
+    ['one process', rate, 'metering/plain'],
+    ['four processes on one folder', rate, 'metering/shared'],
+    ['three nodes with four shards', rate, 'metering/nodes'],
+  ),
+};
+
 export const ycsb: Table = {
   name: 'ycsb',
   ...stores,
@@ -340,6 +356,7 @@ export const tables = [
   large,
   queries,
   writes,
+  metering,
   ycsb,
   ...Object.values(sizes),
   soak,

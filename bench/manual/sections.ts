@@ -19,6 +19,9 @@ const sections = {
   queries: [{ suite: 'service', workloads: ['queries'] }],
   transfers: [{ ...embedded, workloads: ['transfers'] }],
   writes: [{ ...embedded, workloads: ['writes'] }],
+  metering: [
+    { suite: 'metering', workloads: ['plain', 'shared', 'nodes'], warmupMs: 3_000, windows: 2 },
+  ],
   ycsb: [{ ...embedded, workloads: ['ycsb'], windows: 0.75 }],
   size1: [{ ...size, records: 1_000_000, overwrites: 2 }],
   size10: [{ ...size, records: 10_000_000 }],
