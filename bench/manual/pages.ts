@@ -179,5 +179,5 @@ function processorsOf(results: Results, figures: readonly Figure[]): string {
   const machines = figures.flatMap(
     ({ section }) => results[section]?.machine.replace(/,.*, (Node\.js \d+).*/, ', $1') ?? [],
   );
-  return [...new Set(machines)].join(' and ');
+  return [...new Set(machines)].join(' and ').replace(/^(.*Node\.js )(\d+ and )\1/, '$1$2');
 }
