@@ -381,7 +381,7 @@ export class ChangeStream {
   // Calls to the shards
 
   async #readVersionFloor(shard: number): Promise<void> {
-    this.#versionFloor = (await this.#retried(() => this.#options.readRuns(shard))).floorAt(0);
+    this.#versionFloor = (await this.#retried(() => this.#options.readRuns(shard))).storeFloor;
   }
 
   /** Reads the runs of the range's shards, and of the ancestors at whose versions they begin. */

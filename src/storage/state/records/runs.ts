@@ -26,19 +26,20 @@ export class Runs {
   readonly record: Uint8Array;
   /** Is added to every id, so that an accepted loss ends all earlier names. */
   readonly era: number;
+  /** The floor of the store, which all its shards have. Runs raise it in each shard by itself. */
+  readonly storeFloor: number;
   /** The record under `versionFloorKey`. */
   readonly #floorRecord: Uint8Array | undefined;
   readonly #view: DataView;
   /** The number of the newest run; the first one has 0. */
   readonly #last: number;
-  readonly #floor: number;
 
   constructor(record: Uint8Array = new Uint8Array(0), floorRecord?: Uint8Array) {
     this.record = record;
     this.#floorRecord = floorRecord;
     this.#view = viewOf(record);
     this.#last = Math.floor(record.length / runBytes);
-    this.#floor = floorOf(floorRecord);
+    this.storeFloor = floorOf(floorRecord);
     this.era = eraOf(floorRecord);
   }
 
@@ -129,7 +130,7 @@ export class Runs {
   }
 
   #floorOf(run: number): number {
-    return Math.max(this.#floor, this.#field(run, 'floor'));
+    return Math.max(this.storeFloor, this.#field(run, 'floor'));
   }
 
   #field(run: number, name: keyof typeof fields): number {
