@@ -229,9 +229,10 @@ export class Archiver implements RunningArchive {
     if (this.#writer !== null || writer === undefined) return;
     const { earliestMs, archivedMs, baseMs, lagMs } = writer;
     const isFirst = this.#known.archivedMs === null && archivedMs !== null;
-    // The nodes may have one archive under several paths. Only a noted one is being left.
-    const isSame = writer.location === this.#access.location || (isFirst && !this.#note?.read());
-    if (isFirst && isSame) void this.#remember();
+    // Nodes may reach one archive by several paths. A node with a note may be moving to another.
+    if (isFirst && (writer.location === this.#access.location || !this.#note?.read())) {
+      void this.#remember();
+    }
     this.#known = { earliestMs, archivedMs, baseMs };
     this.#safeMs = archivedMs === null ? null : reportedMs - lagMs;
   }
