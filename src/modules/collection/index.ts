@@ -8,6 +8,7 @@ export { readDefinitions, unfinishedPasses } from './definition.js';
 export { fieldValues, mapElements, mapField } from './field-paths.js';
 export { findCollections, placeOf, prefixOfApplication, recordJson } from './inspect.js';
 export { checkStorable, keyText } from './layout.js';
+export { listCollections } from './listing.js';
 export { Themis, typed } from './method.js';
 export type {
   Collection,

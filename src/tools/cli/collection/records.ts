@@ -140,7 +140,7 @@ async function namedRecord(
 }
 
 /** A word is one value, or a JSON array. Each value gets the type of its field's stored values. */
-async function partsOfWord(
+export async function partsOfWord(
   collection: UntypedCollection,
   index: string | null,
   word: string,

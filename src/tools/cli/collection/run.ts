@@ -1,6 +1,5 @@
 /** themis collection list, check and drop. */
-import type { Themis } from '../../../api/database/index.js';
-import { keyText, readDefinitions, unfinishedPasses } from '../../../modules/collection/index.js';
+import { keyText, listCollections } from '../../../modules/collection/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
@@ -8,18 +7,9 @@ import { queryStore, readStore, withStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 import { namedCollection } from './named-collection.js';
 
-const sublevelsMax = 10_000;
-
 export function list(context: CommandContext): Promise<Answer> {
   return queryStore(context, async (store) => {
-    const collections = Array.from(await readDefinitions(store), ([name, definition]) => {
-      const { key, indexes } = definition;
-      return { name, prefix: `!$${name}!`, key, indexes, unfinished: unfinishedPasses(definition) };
-    });
-    const isOfCollection = (name: string) =>
-      name === '$' || collections.some((one) => `${name}$`.startsWith(`$${one.name}$`));
-    const names = (await sublevelNames(store)).filter((name) => !isOfCollection(name));
-    const sublevels = names.map((name) => ({ name, prefix: `!${name}!` }));
+    const { collections, sublevels } = await listCollections(store);
     const rows = [
       ...collections.map(({ name, prefix, key, indexes }) => {
         const texts = indexes.map(({ name, fields, unique, nulls, state }) => {
@@ -44,23 +34,6 @@ export function list(context: CommandContext): Promise<Answer> {
       text: rows.length > 0 ? text : 'There is no collection or sublevel.',
     };
   });
-}
-
-/** Reads one key of each sublevel of the database. */
-async function sublevelNames(store: Themis): Promise<string[]> {
-  const names: string[] = [];
-  await using keys = store.keys<Buffer>({
-    gte: Buffer.from('!'),
-    lt: Buffer.from('"'),
-    keyEncoding: 'buffer',
-  });
-  for (let key = await keys.next(); key && names.length < sublevelsMax; key = await keys.next()) {
-    const [, name] = /^!([#-~]+)!/.exec(key.toString('latin1')) ?? [];
-    if (name === undefined) continue;
-    names.push(name);
-    keys.seek(Buffer.from(`!${name}"`));
-  }
-  return names;
 }
 
 export function drop(context: CommandContext): Promise<Answer> {
