@@ -389,7 +389,8 @@ export class Checkpoint {
     const needless = Math.min(oldest, applied);
     assert(needless <= written.index, 'the log is truncated only up to a snapshot');
     if (needless > 0) await options.truncateLog(needless);
-    this.#failure = this.#isUnprotected ? unprotected() : null;
+    // A state that is rebuilt from the log's history is unprotected, too, on a disk with space.
+    if (!this.#isUnprotected || this.#failure?.code !== 'THEMIS_DISK_FULL') this.#failure = null;
     this.#retry = null;
     if (!this.#isUnprotected) this.conditions.snapshotTaken();
     options.taken(written);

@@ -82,6 +82,15 @@ test('the steps come in the order that a crash anywhere survives', async () => {
   assert.is(it.checkpoint.index, 10);
 });
 
+test('a snapshot from before the start of the log is no sign of a full disk', async () => {
+  const it = world({ logStart: 15 });
+  await it.checkpoint.take();
+  assert.equal([it.checkpoint.failure, it.checkpoint.conditions.plan.action], [null, 'protect']);
+  it.index = 15;
+  await it.checkpoint.take();
+  assert.equal([it.checkpoint.failure, it.checkpoint.conditions.plan.action], [null, 'serve']);
+});
+
 test('the log is truncated behind the older of two snapshots, never further', async () => {
   const it = world({ snapshots: [{ kind: 'copy', index: 5, bytes: 100 }] });
   await it.checkpoint.take();
