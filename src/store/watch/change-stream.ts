@@ -99,6 +99,8 @@ export class ChangeStream {
   readonly #options: ChangeStreamOptions;
   #state: StreamState = unmatched;
   #sources: ShardSource[] = [];
+  /** The version of the slot map whose shard numbers the sources have. */
+  #numberedByMap: number | null = null;
   /** Index of the source that was tried last. */
   #rotation = 0;
   /** The caller's position, until the sources replace it. */
@@ -148,6 +150,7 @@ export class ChangeStream {
   async next(): Promise<RawCommit | null> {
     while (this.#isWanted()) {
       this.#advance();
+      if (this.#numberedByMap !== this.#options.logs.mapVersion) this.#renumberSources();
       if (this.#versionFloor === null) this.#askVersionFloor();
       const state = this.#state;
       if (state.kind === 'failed') throw state.error;
@@ -288,18 +291,23 @@ export class ChangeStream {
       this.#ask(this.#findSplit(missing));
       return;
     }
-    const kept = owners.flatMap((shard) => {
-      const source = this.#sourceOf(shard);
-      if (source === undefined) return [];
-      // Only raises the generation: the position may be of a later map than the router's.
-      if (generationOf(shard) > generationOf(source.shard)) source.shard = shard;
-      return source;
-    });
+    const kept = owners.flatMap((shard) => this.#sourceOf(shard) ?? []);
     for (const source of this.#sources) {
       if (!kept.includes(source)) source.reader?.remove(source.subscription);
     }
     this.#sources = kept;
     this.#state = { kind: 'reading', mapVersion: logs.mapVersion };
+  }
+
+  /** A split raises the versions of its shard, also while the stream still drains that shard. */
+  #renumberSources(): void {
+    const { logs, range } = this.#options;
+    this.#numberedByMap = logs.mapVersion;
+    for (const shard of logs.shardsOf(range)) {
+      const source = this.#sourceOf(shard);
+      // Only raises the generation: the position may be of a later map than the router's.
+      if (source && generationOf(shard) > generationOf(source.shard)) source.shard = shard;
+    }
   }
 
   #addSource(shard: number, after: number): void {
@@ -308,6 +316,7 @@ export class ChangeStream {
     const runs = must(this.#runsOf(shard), 'the runs of a source were read');
     const subscription = new Subscription(range, { after, runs }, this.#wake);
     this.#sources.push({ shard, subscription, reader: null });
+    this.#numberedByMap = null;
   }
 
   #sourceOf(shard: number): ShardSource | undefined {

@@ -301,6 +301,31 @@ test('a split ends an ordered watch, unless it has a sublevel in braces', async 
   }
 });
 
+test('a watch that is read after a split shows the versions of the later writes', async () => {
+  const world = new NodeWorld(1, 'virtual');
+  try {
+    await world.startAll([1], { shards: 1 });
+    const client = await clientOf(world);
+    const keys = Array.from({ length: 16 }, (_, at) => bytes(`key${at}`));
+    const watch = client.watches.open({});
+    await watch.whenStarted();
+    await split(world, 1);
+    for (const key of keys) await client.put(key, key);
+    const shown = new Map<string, number>();
+    for (const _ of keys) {
+      const { version, changes } = must(await watch.next(), 'the watch goes on');
+      shown.set(String(changes[0]?.key), version);
+    }
+    assert.equal(
+      keys.map((key) => shown.get(String(key))),
+      await versionsOf(client, keys),
+    );
+    await client.close();
+  } finally {
+    await world.close();
+  }
+});
+
 test('an idle client counts and scrubs the shards that were split meanwhile', async () => {
   const world = new NodeWorld(1, 'virtual');
   try {
