@@ -223,6 +223,12 @@ export class UntypedCollection {
     }
   }
 
+  /** The records of a range, or its entries in an index. It decodes none. */
+  count(query: UntypedQuery): Promise<number> {
+    const span = spanOfBounds(this.sorting(query.index), query);
+    return this.#db.count({ ...readOptions({ signal: this.#signal }), ...span });
+  }
+
   async #joined(
     page: readonly ScannedEntry[],
     options: ReturnType<typeof readOptions>,
@@ -240,13 +246,12 @@ export class UntypedCollection {
 
   /**
    * Stores the records in one transaction. Resolves with the key of each, and whether it replaces a
-   * record. A record with `ifAbsent` that would replace one is left out.
+   * record.
    */
   async put(
     records: readonly {
       readonly record: Fields;
       readonly expiresMs?: number | undefined;
-      readonly ifAbsent?: boolean;
     }[],
     terms: ChangeTerms = {},
   ): Promise<{ key: Buffer; replaces: boolean }[]> {
@@ -271,10 +276,7 @@ export class UntypedCollection {
           written.add(latin1(key));
           return { key, replaces };
         });
-        const allowed = changes.filter(
-          (_, at) => !(records[at]?.ifAbsent && results[at]?.replaces),
-        );
-        await writeChanges(tx, layout, allowed, terms);
+        await writeChanges(tx, layout, changes, terms);
         return results;
       },
       { signal: this.#signal },

@@ -41,7 +41,8 @@ test('every form of a table gives the same records', async () => {
     [csv('~'), '--delimiter ~'],
     ['id\tnote\n01\té€ "}, ;\\n\\\\\n02\t\n', '--quoting backslash'],
     ['id\tnote\n01\té€ "}, ;\\\n\\\\\n02\t\n', '--quoting backslash'],
-    [Buffer.from(`\ufeff${csv('\t')}`, 'utf16le')],
+    [Buffer.from(`\ufeff${csv('\t')}`, 'utf16le'), '--charset utf-16'],
+    [Buffer.from(`\ufeff${csv(',')}`, 'utf16le').swap16(), '--charset utf-16be'],
     [Buffer.from(csv(',').replace('€', '\x80'), 'latin1'), '--charset windows-1252'],
   ];
   for (const [input, flags] of forms) {
@@ -110,6 +111,7 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['2030-02-01', 'date', new Date('2030-02-01T00:00Z')],
     ['2030-02-01 10:00:00+01', 'date', new Date('2030-02-01T09:00Z')],
     ['2030-02-30', 'date', /no such day/],
+    ['2030-02-01 23:59:60Z', 'date', /give a date/],
     ['01/02/2030', 'date', /--date-order/],
     ['2030-02-01 10:00', 'date', /--time-zone/],
     [
@@ -193,7 +195,9 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['{"id":1,"v":41808350290109490}', /line 1: .*v:bigint/, 0],
     [',id\n0,1\nMonday,2', /line 3: column 1 has a value/, 1],
     ['key,language\n1,en\n2,id\n3,de', /header that names id/, 0],
-    ['PK\x03\x04', /workbook/, 0],
+    ['PK\x03\x04\x14\0', /workbook/, 0],
+    [Buffer.from('\ufeffid\n1', 'utf16le'), /--charset.*utf-16/, 0],
+    ['id\n1\n"2\n3\n4"', /line 3 to line 5: .*look like rows/, 1],
     ['\n', /empty/, 0],
   ];
   for (const [input, message, stored] of rows) {
@@ -203,31 +207,19 @@ test('a fault names its line, and the records before it are stored', async () =>
   }
 });
 
-test('--skip-invalid names a broken line, and stores the lines around it', async () => {
-  const lines = (bad: string) => `{"id":"1"}\n${bad}\n{"id":"3"}\n{"id":"4"}\n`;
-  const array = (bad: string) => `[{"id":"1"},\n${bad},\n{"id":"3"},\n{"id":"4"}]\n`;
-  const table = (bad: string) => `id,v\n1,a\n${bad}\n3,c\n4,"d"\n`;
-  const long = 'x'.repeat(33 * 2 ** 20);
-  const records = [
-    '{"id":"é"}',
-    '{"id":"2',
-    '{"id":"2"',
-    '{"id":2,}',
-    '7',
-    '}',
-    `{"id":"${long}"}`,
-  ];
+const lines = (bad: string) => `{"id":"1"}\n${bad}\n{"id":"3"}\n{"id":"4"}\n`;
+const array = (bad: string) => `[{"id":"1"},\n${bad},\n{"id":"3"},\n{"id":"4"}]\n`;
+const table = (bad: string) => `id,v\n1,a\n${bad}\n3,c\n4,"d"\n`;
+
+test('--skip-invalid names a whole record, and stores those around it', async () => {
+  const badLines = ['{"id":"é"}', '{"id":"2', '{"id":"2"', '{"id":2,}', '7', '}'];
   const rows: [text: string, line: number, flags?: string][] = [
-    ...records.flatMap((bad) => [lines(bad), array(bad)].map((text): [string, 2] => [text, 2])),
-    ...['2,é', '2,5" disk', '2,"b', '2,"b"c', '2', `2,${long}`].map((bad): [string, 3] => [
-      table(bad),
-      3,
-    ]),
+    ...badLines.map((bad): [string, 2] => [lines(bad), 2]),
+    ...['7', '"{"', '[{"id":"2"}]', '{}'].map((bad): [string, 2] => [array(bad), 2]),
+    ...['2,é', '2,5" disk', '2', '2,b,c'].map((bad): [string, 3] => [table(bad), 3]),
     [`[log] connected\n${lines('')}`, 1],
     ['[{"id":"1"},null,{"id":"3"},{"id":"4"}]', 1],
-    ['[\n  {"id":"1"},\n  {"id":"2,\n    "v":\n    {"id":"5"}},\n  {"id":"3"},{"id":"4"}]', 3],
-    ['id,v,w\n1,a,b\n2,"b, c,d\n3,a,b\n4,a,b\n5,a,5"', 3, '--quoting double'],
-    ['id\tv\n1\ta\n2\tb\\\n3\tc\n4\td', 3, '--quoting backslash'],
+    [table(',"a\n1,fake\n7,inner"'), 3, '--quoting double'],
     [table('2,\x81'), 3, '--charset shift_jis'],
   ];
   for (const [text, line, flags = ''] of rows) {
@@ -238,30 +230,25 @@ test('--skip-invalid names a broken line, and stores the lines around it', async
   }
 });
 
-test('the text of a refused row never replaces a record', async () => {
-  const inner = '\n1,fake,\n7,inner,\n';
-  const recovered =
-    /^line 3 refused.*\nline 4 refused: it would replace \["1"\].*line 5.*may be text/s;
-  const rows: [row: string, ids: string, note: RegExp][] = [
-    [`2,"a${inner}b",never`, '1 3', /^line 3 to line 6 refused: d is "never"[^\n]*\nstored/],
-    [`,"a${inner}b",`, '1 3', /^line 3 to line 6 refused: the key id is empty/],
-    [`2,"a${inner}b",,`, '1 3 7', recovered],
-    [`2,"a${inner}b"c,`, '1 3 7', recovered],
-    [`2",a,"${inner}b"`, '1 3 7', recovered],
-    [`2,"a${inner}`, '1 3 7', recovered],
-    ['2,"a\nb",,\n3,old,', '1 3', /line 6 replaced \["3"\]/],
+test('a record without a known end stops the import, also with --skip-invalid', async () => {
+  const long = 'x'.repeat(34 * 2 ** 20);
+  const inner = '\n1,fake\n7,inner\n';
+  const badRows = [`2,"a${inner}`, `2,"a${inner}b"c`, `2,"a${inner}b",`, `2, "a${inner}b"`];
+  const badRecords = ['{"id":"é"}', '{"id":"2', '{"id":"2"', '['.repeat(9_000), `{"id":"${long}"}`];
+  const rows: [text: string, line: number, flags?: string][] = [
+    ...[...badRows, `2","a${inner}b"`, '"2"x,b', ' "2,b', `2,${long}`].map(
+      (bad): [string, 3, string] => [table(bad), 3, '--quoting double'],
+    ),
+    [table('2,"b\n5,6"'), 3],
+    ...badRecords.map((bad): [string, 2] => [array(bad), 2]),
+    [lines(`{"id":"${long}"}`), 2],
+    ['id\tv\n1\ta\n2\tb\\\n3\tc\n4\td', 3, '--quoting backslash'],
   ];
-  for (const [row, ids, note] of rows) {
-    const input = `id,v,d\n1,real,\n${row}\n3,c,\n`;
-    const { exit, err, records } = await imported(
-      input,
-      '--types d:date --skip-invalid --quoting double',
-    );
-    assert.ok(note.test(err), `${input}: ${err}`);
-    assert.equal(
-      [exit, records.map(({ id }) => id).join(' '), records[0]?.['v']],
-      [1, ids, 'real'],
-    );
+  for (const [text, line, flags = ''] of rows) {
+    const bytes = Buffer.from(text, 'latin1');
+    const { exit, err, records } = await imported(bytes, `--skip-invalid ${flags}`);
+    assert.equal([exit, records.map(({ id, v = 'a' }) => `${id}${v}`)], [2, ['1a']], err);
+    assert.match(err, new RegExp(`: line ${line}\\b`));
   }
 });
 
@@ -288,7 +275,8 @@ test('a value that may have changed is stored with a warning', async () => {
     ['id,v\n1,"a\n2,b"', '--quoting double', 'a\n2,b', merged],
     ['id,v\n"1,1","a\n2,b"', '--quoting double', 'a\n2,b', merged],
     ['id,u,v\n1,x,"S, J\n2,a,b\nend"', '--quoting double', 'S, J\n2,a,b\nend', merged],
-    ['v\tid\n"a\nb"\t1', '', 'a\nb', merged],
+    ['v\tid\n"a\nb"\t1', '', 'a\nb', /^$/],
+    ['id,v\n1,"C:\\new"', '--quoting escaped', 'C:\\new', /^$/],
     ['id,u,v\n1,x,"a, b\nc, d"', '', 'a, b\nc, d', /^$/],
     ['id\tv\n1\\\n2\tb', '--quoting backslash', 'b', /look like rows; a backslash/],
     ['id,v\n1,99999999999999.99', '--types v:number', 99999999999999.98, /v was rounded/],

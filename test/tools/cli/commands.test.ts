@@ -19,7 +19,7 @@ test('the commands of the manual are there', () => {
     cert: 'init issue revoke show',
     chaos: 'list run',
     cluster: 'events leave recover replicas status stay',
-    collection: 'check delete drop export get import list put scan',
+    collection: 'check count delete drop export get import list put scan',
     device: 'add list remove replace take-over',
     lease: 'list show',
     node: 'drain fence',

@@ -1,8 +1,6 @@
 /** themis import stores what a line says, or names the line and keeps those before it. */
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { memberText } from '../../../src/tools/cli/backup/json-member.js';
 import { Machine } from './in-process.js';
 
 async function imported(input: Buffer, segmentBytes = 2 ** 20) {
@@ -14,8 +12,8 @@ async function imported(input: Buffer, segmentBytes = 2 ** 20) {
   return { exit, err, values };
 }
 
-test('numbers are stored digit for digit, at any depth', async () => {
-  const values = ['9007199254740993', '[1e400,-0,0.10]', '['.repeat(50_000) + ']'.repeat(50_000)];
+test('numbers are stored digit for digit, also in nested values', async () => {
+  const values = ['9007199254740993', '[1e400,-0,0.10]', `${'['.repeat(500)}1.0${']'.repeat(500)}`];
   const lines = values.map((value, at) => `{"value": ${value}, "key": "${at}"}\n`);
   assert.equal(await imported(Buffer.from(lines.join(''))), { exit: 0, err: '', values });
 });
@@ -27,16 +25,6 @@ test('its batches fit the smallest log', async () => {
   assert.equal(outcome, { exit: 0, err: '', values });
 });
 
-test('the text of a member is that of JSON.stringify, however it is indented', async () => {
-  await fc.assert(
-    fc.property(fc.jsonValue(), fc.jsonValue(), fc.nat(3), (before, value, indent) => {
-      const json = JSON.stringify({ before, value, after: { value: 1 } }, null, indent);
-      return memberText(json, 'value') === JSON.stringify(value);
-    }),
-  );
-  assert.is(memberText('{"value":1,"v\\u0061lue":2}', 'value'), '2');
-});
-
 test('a wrong line is named, and the lines before it are stored', async () => {
   const reserved = Buffer.alloc(17, 0xff).toString('base64');
   for (const line of [
@@ -45,6 +33,7 @@ test('a wrong line is named, and the lines before it are stored', async () => {
     '{"key": "b", "value": "\xe9"}',
     '{"key": "\\ud800", "value": ""}',
     '{"key": "b", "value": "", "more": 1}',
+    `{"key": "b", "value": ${'['.repeat(50_000)}${']'.repeat(50_000)}}`,
   ]) {
     const input = Buffer.from(`{"key": "a", "value": "first"}\n\n${line}\n`, 'latin1');
     const { exit, err, values } = await imported(input);

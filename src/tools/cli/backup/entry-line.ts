@@ -11,10 +11,9 @@
  * Lines that people write need neither the first nor the last, and may have any JSON as a value.
  */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf, messageOf, must, ThemisError, usageError } from '../../../runtime/base/index.js';
+import { bufferOf, messageOf, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { checkUserKey } from '../../../storage/state/index.js';
 import { checkKey, isTime } from '../../../store/writes/index.js';
-import { memberText } from './json-member.js';
 
 export const exportHeader = { themis: 'export', format: 1 };
 
@@ -121,12 +120,23 @@ function bytesOf(line: string, fields: Record<string, unknown>, name: 'key' | 'v
     if (/\p{Surrogate}/u.test(plain)) throw wrong(`has half a surrogate pair in "${name}"`);
     return Buffer.from(plain);
   }
-  if (plain !== undefined) return Buffer.from(must(memberText(line, name), 'a parsed member'));
+  if (plain !== undefined) return Buffer.from(memberText(line, name));
   if (typeof coded !== 'string') throw wrong(`has no "${name}"`);
   const bytes = Buffer.from(coded, 'base64');
   // Node ignores what it cannot decode.
   if (bytes.toString('base64') !== coded) throw wrong(`has no base64 as "${name}64"`);
   return bytes;
+}
+
+/** The JSON of a member, with its numbers digit for digit. */
+function memberText(line: string, name: string): string {
+  const exact = (_: string, value: unknown, context?: { source?: string }) =>
+    typeof value === 'number' ? JSON.rawJSON(String(context?.source)) : value;
+  try {
+    return JSON.stringify(JSON.parse(line, exact)[name]);
+  } catch (error) {
+    throw error instanceof RangeError ? wrong('has JSON that is nested too deeply') : error;
+  }
 }
 
 /** `what` continues the sentence "line 4 ...". */

@@ -107,7 +107,7 @@ class Importer {
       return null;
     }
     this.#line = value.number;
-    if (value.kind === 'unreadable') throw wrong(value.fault);
+    if (value.kind !== 'text') throw wrong(value.fault);
     this.#progress.add(value.text);
     return parseEntryLine(value.text);
   }

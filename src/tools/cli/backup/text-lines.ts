@@ -1,53 +1,48 @@
 /** Lines of a stream of bytes, of bounded length, with their numbers. */
-
-/** `number` counts from 1. `fault` continues the sentence "line 4 ...". */
-export type TextLine =
-  | { readonly kind: 'text'; readonly number: number; readonly text: string }
-  | { readonly kind: 'unreadable'; readonly number: number; readonly fault: string };
-
-const newline = 0x0a;
+import { isUtf8 } from 'node:buffer';
+import split from 'split2';
+import { latin1 } from '../../../runtime/base/index.js';
+import { parsedChunks } from '../common/parsed-chunks.js';
 
 /**
- * Yields the non-empty lines, without `\n`, `\r\n` or a byte-order mark. Invalid UTF-8 is
- * unreadable, and so is a line longer than `bytesMax`.
+ * `number` counts from 1. `fault` continues the sentence "line 4 ...". An unreadable line is whole.
+ * A broken one has no known end, so nothing follows it.
  */
+export type TextLine =
+  | { readonly kind: 'text'; readonly number: number; readonly text: string }
+  | { readonly kind: 'unreadable' | 'broken'; readonly number: number; readonly fault: string };
+
+/** Takes one character for each byte. Null for invalid UTF-8. */
+export function utf8Text(bytes: string): string | null {
+  if (!/[\x80-\xff]/.test(bytes)) return bytes;
+  const buffer = Buffer.from(bytes, 'latin1');
+  return isUtf8(buffer) ? buffer.toString() : null;
+}
+
+/** Takes one character for each byte. Trims white space and a byte order mark. */
+export function textLine(number: number, bytes: string): TextLine {
+  const text = utf8Text(bytes)?.trim();
+  if (text === undefined) return { kind: 'unreadable', number, fault: 'is no UTF-8' };
+  return { kind: 'text', number, text };
+}
+
+/** Yields the lines that are not empty. */
 export async function* textLines(
   chunks: AsyncIterable<Uint8Array>,
   bytesMax: number,
 ): AsyncGenerator<TextLine> {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  let [number, parts, bytes] = [0, [] as Uint8Array[], 0];
-  const take = (): TextLine => {
-    number++;
-    try {
-      return { kind: 'text', number, text: decoder.decode(Buffer.concat(parts)).trim() };
-    } catch {
-      return { kind: 'unreadable', number, fault: 'is no UTF-8; save the file as UTF-8' };
-    } finally {
-      [parts, bytes] = [[], 0];
-    }
+  const lines: TextLine[] = [];
+  let number = 0;
+  const collect = (bytes: string): void => {
+    const line = textLine(++number, bytes);
+    if (line.kind !== 'text' || line.text !== '') lines.push(line);
   };
-  for await (const chunk of chunks) {
-    let from = 0;
-    for (;;) {
-      const end = chunk.indexOf(newline, from);
-      const part = chunk.subarray(from, end === -1 ? chunk.length : end);
-      if (bytes <= bytesMax && bytes + part.length > bytesMax) {
-        const fault = `has more than ${bytesMax} bytes; one entry a line`;
-        yield { kind: 'unreadable', number: number + 1, fault };
-        parts = [];
-      }
-      bytes += part.length;
-      // Copied, because the source may reuse the chunk.
-      if (part.length > 0 && bytes <= bytesMax) parts.push(Uint8Array.from(part));
-      if (end === -1) break;
-      const line = take();
-      if (!isEmpty(line)) yield line;
-      from = end + 1;
-    }
+  const splitter = split('\n', collect, { maxLength: bytesMax });
+  try {
+    // As bytes, split2 would replace invalid UTF-8.
+    for await (const _ of parsedChunks(chunks, splitter, latin1)) yield* lines.splice(0);
+  } catch (error) {
+    if (error !== splitter.errored) throw error;
+    yield { kind: 'broken', number: number + 1, fault: `has more than ${bytesMax} bytes` };
   }
-  const last = take();
-  if (!isEmpty(last)) yield last;
 }
-
-const isEmpty = (line: TextLine): boolean => line.kind === 'text' && line.text === '';

@@ -22,6 +22,13 @@ const asIsFlag: Flag = {
   description: 'the records have all migrations and computed fields',
 };
 
+const scanFlags: readonly Flag[] = [
+  indexFlag,
+  { key: 'prefix', kind: 'text', placeholder: 'key', description: 'with these first fields' },
+  { key: 'startsWith', kind: 'text', placeholder: 'text', description: 'the next field begins so' },
+  ...rangeFlags.filter((flag) => flag.key !== 'prefix'),
+];
+
 const get = dataCommand('collection get', async () => (await import('./records.js')).get, {
   summary: 'print a record, by its key or an index',
   about:
@@ -86,17 +93,7 @@ const scan = dataCommand('collection scan', async () => (await import('./records
     'Prints records as JSON lines, as they are at one point in time. A bound is one value, or a ' +
     'JSON array with values for the first fields.',
   arguments: [name],
-  flags: [
-    indexFlag,
-    { key: 'prefix', kind: 'text', placeholder: 'key', description: 'with these first fields' },
-    {
-      key: 'startsWith',
-      kind: 'text',
-      placeholder: 'text',
-      description: 'the next field begins so',
-    },
-    ...rangeFlags.filter((flag) => flag.key !== 'prefix'),
-  ],
+  flags: scanFlags,
   examples: [
     {
       line: 'themis collection scan orders --reverse --limit 5 --dir ./data',
@@ -104,6 +101,23 @@ const scan = dataCommand('collection scan', async () => (await import('./records
     },
     {
       line: 'themis collection scan orders --index byCustomer --prefix ada --dir ./data',
+      what: "Ada's orders",
+    },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+const count = dataCommand('collection count', async () => (await import('./records.js')).count, {
+  summary: 'count the records of a collection, or of a range',
+  about:
+    'Prints the number of records that themis collection scan lists with the same bounds. ' +
+    'It reads no record, so it also counts those that cannot be decoded.',
+  arguments: [name],
+  flags: scanFlags.filter((flag) => flag.key !== 'limit' && flag.key !== 'reverse'),
+  examples: [
+    { line: 'themis collection count orders --dir ./data', what: 'all records' },
+    {
+      line: 'themis collection count orders --index byCustomer --prefix ada --dir ./data',
       what: "Ada's orders",
     },
   ],
@@ -155,14 +169,28 @@ const exportLines = dataCommand(
   'collection export',
   async () => (await import('./records.js')).exportRecords,
   {
-    summary: 'write the records of a collection as JSON lines',
+    summary: 'write the records of a collection as JSON lines or CSV',
     about:
       'Writes the definition, each record as it is at one point in time, and their number. Dates ' +
-      'are written as {"$date": ...}, and likewise $bigint, $bytes, $map and $set.',
+      'are written as {"$date": ...}, and likewise $bigint, $bytes, $map and $set. CSV has only ' +
+      'the records, with an apostrophe before each string that a spreadsheet would convert.',
     arguments: [name],
+    flags: [
+      {
+        key: 'format',
+        kind: 'choice',
+        choices: ['jsonl', 'csv'],
+        default: 'jsonl',
+        description: 'JSON lines, or CSV for a spreadsheet',
+      },
+    ],
     examples: [
       { line: 'themis collection export orders --dir ./data > orders.jsonl', what: 'into a file' },
       { line: 'themis collection export orders --dir ./data | jq .id', what: 'for other programs' },
+      {
+        line: 'themis collection export orders --format csv --dir ./data > orders.csv',
+        what: 'for a spreadsheet',
+      },
     ],
     exits: [exitCodes.notFound],
   },
@@ -237,7 +265,7 @@ const importLines = dataCommand(
         key: 'charset',
         kind: 'text',
         placeholder: 'name',
-        description: 'such as windows-1252 (default: utf-8)',
+        description: 'such as windows-1252 or utf-16 (default: utf-8)',
       },
       {
         key: 'skipInvalid',
@@ -267,6 +295,7 @@ export const collectionCommands: readonly Command[] = [
   put,
   remove,
   scan,
+  count,
   check,
   drop,
   exportLines,

@@ -1,13 +1,6 @@
 /** Stores the records of an import in their order, and reports those that it replaces or refuses. */
 import type { UntypedCollection } from '../../../modules/collection/index.js';
-import {
-  codeOf,
-  isThemisError,
-  MiB,
-  ThemisError,
-  toTagged,
-  usageError,
-} from '../../../runtime/base/index.js';
+import { codeOf, isThemisError, MiB, ThemisError, toTagged } from '../../../runtime/base/index.js';
 import { plural } from '../text/units-text.js';
 import type { ImportedFields } from './input/field-types.js';
 import { isNullWord, nullAdvice } from './input/null-words.js';
@@ -20,8 +13,6 @@ export interface ImportedRecord {
   /** Its length in the input. */
   readonly characters: number;
   readonly isCsv?: boolean;
-  /** For a line that may be the text of a cell: it is refused if its key has a record. */
-  readonly ifAbsent?: boolean;
 }
 
 interface ImportReporting {
@@ -135,17 +126,11 @@ export class ImportBatches {
     this.#reporting.onStored(this.counts.records);
   }
 
-  #countTaken({ definition }: UntypedCollection, imported: ImportedRecord): void {
-    const { location, record, ifAbsent } = imported;
-    const key = () => JSON.stringify(toTagged(definition.key.map((field) => record[field])));
-    if (ifAbsent) {
-      const reason = 'the line may be text in a cell of a broken row above; fix that row';
-      this.#refuse(location, usageError(`it would replace ${key()}, but ${reason}`));
-      return;
-    }
+  #countTaken({ definition }: UntypedCollection, { location, record }: ImportedRecord): void {
     this.counts.records++;
-    if (++this.counts.replaced <= replacedNotesMax)
-      this.#reporting.note(`${location} replaced ${key()}`);
+    if (++this.counts.replaced > replacedNotesMax) return;
+    const key = JSON.stringify(toTagged(definition.key.map((field) => record[field])));
+    this.#reporting.note(`${location} replaced ${key}`);
   }
 
   #refuse(location: string, error: unknown): void {

@@ -24,11 +24,18 @@ import {
   plannedTarget,
   type TargetAccess,
 } from './import-target.js';
-import { CsvTable } from './input/csv-table.js';
+import { CsvTable, locationOf } from './input/csv-table.js';
 import { FieldTypes } from './input/field-types.js';
 import { type LongNumbers, longIntegerAdvice, parseRecord } from './input/json-record.js';
 import { jsonTexts } from './input/json-texts.js';
-import { asUtf8, type InputChunks, peek, recordTextBytesMax } from './input/utf8-input.js';
+import {
+  asUtf8,
+  charsetAdvice,
+  type InputChunks,
+  type PeekedInput,
+  peek,
+  recordTextBytesMax,
+} from './input/utf8-input.js';
 import type { TypeMismatch } from './sorted-types.js';
 
 interface RunningImport extends TargetAccess {
@@ -63,7 +70,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   };
   const batches = new ImportBatches({ skipsInvalid: settings.isOn('skipInvalid'), note, onStored });
   try {
-    const chunks = await asUtf8(input.chunks, settings.text('charset'));
+    const chunks = asUtf8(input.chunks, settings.text('charset'));
     await withStoreOnDemand(context, (openStore) => {
       return storeAll({ context, openStore, types, batches, note }, chunks);
     });
@@ -98,16 +105,15 @@ async function storeAll(running: RunningImport, input: InputChunks): Promise<voi
 
 async function addAll(running: RunningImport, input: InputChunks): Promise<void> {
   const { settings } = running.context;
-  const { head, chunks } = await peek(input, (bytes) => {
-    return bytes.includes('\n') && jsonStart.test(bytes.toString());
-  });
-  const start = head.toString().trimStart();
+  const peeked = await peek(input);
+  const start = peeked.head.toString().trimStart();
   if (start === '') throw usageError('the input is empty');
   // The first of JSON lines may be broken, too.
   const hasLines = /^\{[ \t]*\S/.test(start) || (!jsonStart.test(start) && jsonLine.test(start));
   const hasDialect = (settings.text('delimiter') ?? settings.text('quoting')) !== null;
-  if (hasDialect || !(hasLines || /^[[{]/.test(start))) return await addCsv(running, chunks);
+  if (hasDialect || !(hasLines || /^[[{]/.test(start))) return await addCsv(running, peeked);
   if (settings.text('null') !== null) throw usageError('--null is for CSV, and the input is JSON');
+  const chunks = peeked.from(0);
   await addJson(running, hasLines ? textLines(chunks, recordTextBytesMax) : jsonTexts(chunks));
 }
 
@@ -122,8 +128,9 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
     // A whole array may be one line.
     const location = `line ${line.number}${line.number === lastLine ? `, record ${records + 1}` : ''}`;
     lastLine = line.number;
+    if (line.kind === 'broken') throw usageError(`line ${line.number} ${line.fault}`);
     const parsed = await batches.unlessInvalid(location, () => {
-      if (line.kind === 'unreadable') throw usageError(`the line ${line.fault}`);
+      if (line.kind !== 'text') throw usageError(`the line ${line.fault}; ${charsetAdvice}`);
       const doubt = (text: string) => batches.doubt(location, text);
       const long: LongNumbers = {
         isKept: (path) => types.takesDigits(path),
@@ -160,20 +167,20 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
   for (const field of types.unseen) note(`no record has the field ${field} of --types`);
 }
 
-async function addCsv(running: RunningImport, chunks: InputChunks): Promise<void> {
+async function addCsv(running: RunningImport, input: PeekedInput): Promise<void> {
   const { context, types, batches, note } = running;
   let target = await findTarget(running);
-  let location = 'the header';
-  const table = await CsvTable.read(chunks, context.settings, {
+  let location = '';
+  const table = new CsvTable(input, context.settings, {
     key: (target.kind === 'open' ? target.collection : target).definition.key,
     types,
     doubt: (text) => batches.doubt(location, text),
   });
-  const { columns, titleRows } = table.header;
+  const { columns, isExport, titleLines } = table.header;
   const unknown = [...types.unseen].find((field) => !columns.includes(field));
   if (unknown !== undefined)
     throw usageError(`--types names ${unknown}, but the columns are ${columns.join(', ')}`);
-  const textColumns = columns.filter((column) => types.typeOf(column) === undefined);
+  const textColumns = columns.filter((column) => !isExport && types.typeOf(column) === undefined);
   const wrong = target.kind === 'open' ? await target.sortedTypes.textMismatches(textColumns) : [];
   if (wrong.length > 0)
     throw usageError(
@@ -181,14 +188,13 @@ async function addCsv(running: RunningImport, chunks: InputChunks): Promise<void
     );
   for (const column of target.kind === 'open' ? target.sortedTypes.withoutValues(textColumns) : [])
     note(`the collection sorts by ${column}, which is read as text; --types gives it another type`);
-  if (titleRows > 0) note(`skipped ${plural(titleRows, 'row')} above the header`);
+  if (titleLines > 0) note(`skipped ${plural(titleLines, 'row')} above the header`);
   for await (const row of table.rows()) {
-    location = `line ${row.line}${row.lastLine > row.line ? ` to line ${row.lastLine}` : ''}`;
-    const record = await batches.unlessInvalid(location, () => table.record(row));
-    if (record === null) continue;
-    const characters = row.text.length;
-    const imported = { location, record, characters, isCsv: true, ifAbsent: row.isRecovered };
-    target = await add(running, target, imported, false);
+    location = locationOf(row);
+    const parsed = await batches.unlessInvalid(location, () => table.record(row));
+    if (parsed === null) continue;
+    const imported = { ...parsed, location, characters: row.bytes, isCsv: !isExport };
+    target = await add(running, target, imported, isExport);
   }
 }
 

@@ -1,6 +1,10 @@
-/** Finds the collection that a command names. */
+/** The collection that a command names, and the checks that its commands share. */
 import type { Themis } from '../../../api/database/index.js';
-import { UntypedCollection } from '../../../modules/collection/index.js';
+import {
+  keyText,
+  UntypedCollection,
+  type UntypedRecord,
+} from '../../../modules/collection/index.js';
 import { ThemisError, usageError } from '../../../runtime/base/index.js';
 import type { CommandContext } from '../common/command.js';
 
@@ -19,6 +23,16 @@ export function noCollection(name: string, advice: string): ThemisError {
   return new ThemisError(
     'THEMIS_KEY_NOT_FOUND',
     `there is no collection ${JSON.stringify(name)}; ${advice}`,
+  );
+}
+
+/** Throws LEVEL_DECODE_ERROR. */
+export function decoded({ key, record }: UntypedRecord): NonNullable<UntypedRecord['record']> {
+  if (record !== null) return record;
+  const advice = 'replace it with themis collection put, or delete it';
+  throw new ThemisError(
+    'LEVEL_DECODE_ERROR',
+    `the record ${keyText(key)} cannot be decoded; ${advice}`,
   );
 }
 

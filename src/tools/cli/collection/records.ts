@@ -1,19 +1,16 @@
-/** themis collection get, put, delete, scan and export. `import.ts` draws the lines of an export. */
+/** themis collection get, put, delete, scan, count and export. `import.ts` draws the lines of an export. */
 import { partType } from '../../../api/level/index.js';
-import {
-  keyText,
-  type UntypedCollection,
-  type UntypedRecord,
-} from '../../../modules/collection/index.js';
-import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
+import type { UntypedCollection, UntypedRecord } from '../../../modules/collection/index.js';
+import { toTagged, usageError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { keyNotFound } from '../common/key-argument.js';
 import { stdinSource } from '../common/value-source.js';
-import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
+import { queryStore, readStore, throwIfAborted, withStore } from '../common/with-store.js';
+import { exportCsv } from './export-csv.js';
 import { FieldTypes } from './input/field-types.js';
 import { parseJson, parseRecord } from './input/json-record.js';
 import { jsonTexts } from './input/json-texts.js';
-import { checkWritable, namedCollection } from './named-collection.js';
+import { checkWritable, decoded, namedCollection } from './named-collection.js';
 
 export function get(context: CommandContext): Promise<void> {
   return readStore(context, async (store) => {
@@ -46,7 +43,7 @@ async function pipedRecord(context: CommandContext): Promise<string> {
   const needed = 'one record is needed, as an argument or on stdin; see also collection import';
   let text: string | undefined;
   for await (const found of jsonTexts(stdinSource(context, needed).chunks)) {
-    if (found.kind === 'unreadable') throw usageError(`the record ${found.fault}`);
+    if (found.kind !== 'text') throw usageError(`the record ${found.fault}`);
     if (text !== undefined) throw usageError(needed);
     text = found.text;
   }
@@ -72,19 +69,8 @@ export function scan(context: CommandContext): Promise<void> {
   const { settings, terminal } = context;
   return readStore(context, async (store) => {
     const collection = await namedCollection(context, store);
-    const index = settings.text('index');
-    const bound = async (flag: string) => {
-      const word = settings.text(flag);
-      return word === null ? undefined : await partsOfWord(collection, index, word);
-    };
-    const records = collection.scan({
-      index,
-      prefix: (await bound('prefix')) ?? [],
-      gte: await bound('gte'),
-      lt: await bound('lt'),
-      startsWith: settings.text('startsWith') ?? undefined,
-      reverse: settings.isOn('reverse'),
-    });
+    const range = await rangeIn(collection, context);
+    const records = collection.scan({ ...range, reverse: settings.isOn('reverse') });
     let left = settings.number('limit') ?? Number.POSITIVE_INFINITY;
     for await (const found of records) {
       if (left-- === 0) return;
@@ -94,10 +80,34 @@ export function scan(context: CommandContext): Promise<void> {
   });
 }
 
+export function count(context: CommandContext): Promise<Answer> {
+  return queryStore(context, async (store) => {
+    const collection = await namedCollection(context, store);
+    const count = await collection.count(await rangeIn(collection, context));
+    return { value: { count }, isLine: true, text: String(count) };
+  });
+}
+
+async function rangeIn(collection: UntypedCollection, { settings }: CommandContext) {
+  const index = settings.text('index');
+  const bound = async (flag: string) => {
+    const word = settings.text(flag);
+    return word === null ? undefined : await partsOfWord(collection, index, word);
+  };
+  return {
+    index,
+    prefix: (await bound('prefix')) ?? [],
+    gte: await bound('gte'),
+    lt: await bound('lt'),
+    startsWith: settings.text('startsWith') ?? undefined,
+  };
+}
+
 export function exportRecords(context: CommandContext): Promise<void> {
   const { terminal } = context;
   return readStore(context, async (store) => {
     const collection = await namedCollection(context, store);
+    if (context.settings.text('format') === 'csv') return await exportCsv(context, collection);
     await terminal.write(`${JSON.stringify({ $collection: collection.exported() })}\n`);
     let records = 0;
     for await (const found of collection.scan({ index: null })) {
@@ -109,14 +119,9 @@ export function exportRecords(context: CommandContext): Promise<void> {
   });
 }
 
-function recordLine({ key, record, expiresMs }: UntypedRecord): string {
-  if (record !== null)
-    return `${JSON.stringify({ ...(toTagged(record) as object), $expiresMs: expiresMs })}\n`;
-  const advice = 'replace it with themis collection put, or delete it';
-  throw new ThemisError(
-    'LEVEL_DECODE_ERROR',
-    `the record ${keyText(key)} cannot be decoded; ${advice}`,
-  );
+function recordLine(found: UntypedRecord): string {
+  const fields = toTagged(decoded(found)) as object;
+  return `${JSON.stringify({ ...fields, $expiresMs: found.expiresMs })}\n`;
 }
 
 /** The one record with the key of the second word, or with those fields in `--index`. */

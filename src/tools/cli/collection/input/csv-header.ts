@@ -1,28 +1,31 @@
 /** The header of CSV is the first row that names all fields of the key. It decides the delimiter. */
-import { isUtf8 } from 'node:buffer';
+import { CsvError, parse } from 'csv-parse/sync';
 import { usageError } from '../../../../runtime/base/index.js';
+import { utf8Text } from '../../backup/text-lines.js';
 import {
+  anyLineBreak,
   type CsvDialect,
-  type CsvRow,
-  CsvRows,
   hasQuotes,
-  lineBreakFor,
+  parserOptions,
   type Quoting,
 } from './csv-rows.js';
+import { expiryColumn, fieldOfColumn } from './sheet-cells.js';
 import { charsetAdvice } from './utf8-input.js';
 
 export interface CsvHeader {
   readonly dialect: CsvDialect;
-  readonly row: CsvRow;
   /** An unnamed column has an empty string. */
   readonly columns: readonly string[];
-  /** The rows above the header. */
-  readonly titleRows: number;
+  /** Whether `collection export` has written the file. */
+  readonly isExport: boolean;
+  /** The lines above the header, and their length. */
+  readonly titleLines: number;
+  readonly titleBytes: number;
 }
 
 /** A header of one column gets the first. Databases that write no quotes write tabs. */
 const usualDelimiters = { quoted: [',', ';', '\t', '|'], bare: ['\t', ',', ';', '|'] };
-const headerRowMax = 20;
+const headerLineMax = 20;
 
 /** `head` is the start of the input, and may end within a row. Throws THEMIS_USAGE. */
 export function findHeader(
@@ -34,34 +37,56 @@ export function findHeader(
   if (given !== null && !/^[\t !#-~]$/.test(given))
     throw usageError('--delimiter needs one ASCII character');
   const text = head.toString('latin1');
-  const lineBreak = lineBreakFor(quoting, text);
+  const lineBreak = text.match(anyLineBreak)?.[0] ?? '\n';
+  const lines = text.split(/(?<=\n|\r(?!\n))/, headerLineMax);
   const usual = usualDelimiters[hasQuotes(quoting) ? 'quoted' : 'bare'];
-  const tables = (given === null ? usual : [given]).map((delimiter) => {
-    const splitter = new CsvRows({ delimiter, isSpaced: delimiter !== ' ', quoting, lineBreak });
-    return { delimiter, rows: [...splitter.split(text, true)] };
-  });
-  for (let titleRows = 0; titleRows < headerRowMax; titleRows++) {
+  for (const [titleLines, line] of lines.entries()) {
+    const titles = lines.slice(0, titleLines);
+    const titleBytes = titles.join('').length;
+    const readings = (given === null ? usual : [given]).map((delimiter) => {
+      const behind = line.split(delimiter).slice(1);
+      const isSpaced = delimiter !== ' ' && behind.every((part) => part.startsWith(' '));
+      const dialect = { delimiter, isSpaced: isSpaced && behind.length > 0, quoting, lineBreak };
+      return { dialect, cells: firstRow(text.slice(titleBytes), dialect) };
+    });
     // With another delimiter, a tab beside the only name would pass for a space.
-    const widthOf = ({ rows }: (typeof tables)[number]) => rows[titleRows]?.cells.length ?? 0;
-    for (const { delimiter, rows } of tables.toSorted((a, b) => widthOf(b) - widthOf(a))) {
-      const row = rows[titleRows];
-      const columns = spelledAsKey(row?.cells.map((cell) => decodedCell(cell).trim()) ?? [], key);
-      if (row === undefined || !key.every((field) => columns.includes(field))) continue;
+    for (const { dialect, cells } of readings.sort((a, b) => b.cells.length - a.cells.length)) {
+      const isExport = cells.at(-1) === expiryColumn;
+      const names = cells.map((cell) => utf8Text(cell) ?? cell);
+      const columns = isExport ? names.slice(0, -1).map(fieldOfColumn) : spelledAsKey(names, key);
+      if (!key.every((field) => columns.includes(field))) continue;
       // Below a full row, this is a record that happens to have the name of the key.
-      const full = Math.max(2, filledCells(row));
-      if (rows.slice(0, titleRows).some((title) => filledCells(title) >= full)) continue;
-      const dialect = { delimiter, isSpaced: row.isSpaced, quoting, lineBreak };
-      return checkedHeader({ dialect, row, columns, titleRows });
+      const full = Math.max(2, filled(cells));
+      if (titles.some((title) => filled(firstRow(title, dialect)) >= full)) continue;
+      const twice = columns.find((name, at) => name !== '' && columns.indexOf(name) < at);
+      if (twice !== undefined) throw usageError(`two columns are named ${twice}; rename one`);
+      cells.forEach(decodedCell);
+      return { dialect, columns, isExport, titleLines, titleBytes };
     }
   }
-  const first = JSON.stringify(head.toString('utf8', 0, 80).split(/[\r\n]/)[0]);
+  const [first = ''] = head.toString().slice(0, 80).split(anyLineBreak);
+  const advice = /[\0\ufffd]/.test(first)
+    ? `; save a workbook as CSV, and unpack a compressed file; else ${charsetAdvice}`
+    : '';
   throw usageError(
-    `the input is neither JSON nor CSV with a header that names ${key.join(' and ')}; it begins with ${first}`,
+    `the input is neither JSON nor CSV with a header that names ${key.join(' and ')}; it begins with ${JSON.stringify(first)}${advice}`,
   );
 }
 
+/** Lenient, since `csvRows` reads the header again. Empty if a quote never ends. */
+function firstRow(bytes: string, dialect: CsvDialect): string[] {
+  try {
+    const options = { ...parserOptions(dialect), relax_quotes: true, to: 1 };
+    return parse(Buffer.from(bytes, 'latin1'), options)[0] ?? [];
+  } catch (error) {
+    if (error instanceof CsvError) return [];
+    throw error;
+  }
+}
+
 /** A column `ID` is the field `id` of the key, unless another column is. */
-function spelledAsKey(columns: readonly string[], key: readonly string[]): string[] {
+function spelledAsKey(names: readonly string[], key: readonly string[]): string[] {
+  const columns = names.map((name) => name.trim());
   const lacking = key.filter((field) => !columns.includes(field));
   return columns.map((name) => {
     if (key.includes(name)) return name;
@@ -69,22 +94,13 @@ function spelledAsKey(columns: readonly string[], key: readonly string[]): strin
   });
 }
 
-function checkedHeader(header: CsvHeader): CsvHeader {
-  const { row, columns } = header;
-  if (row.fault !== null) throw usageError(`line ${row.line}: ${row.fault}`);
-  const twice = columns.find((name, at) => name !== '' && columns.indexOf(name) < at);
-  if (twice !== undefined) throw usageError(`two columns are named ${twice}; rename one`);
-  return header;
-}
-
-function filledCells({ cells }: CsvRow): number {
+function filled(cells: readonly string[]): number {
   return cells.filter((cell) => cell.trim() !== '').length;
 }
 
 /** Takes one character for each byte. Throws THEMIS_USAGE. */
 export function decodedCell(cell: string): string {
-  if (!/[\x80-\xff]/.test(cell)) return cell;
-  const bytes = Buffer.from(cell, 'latin1');
-  if (isUtf8(bytes)) return bytes.toString();
-  throw usageError(`a cell has invalid bytes; ${charsetAdvice}`);
+  const text = utf8Text(cell);
+  if (text === null) throw usageError(`a cell has invalid bytes; ${charsetAdvice}`);
+  return text;
 }

@@ -1,13 +1,13 @@
 /**
- * Splits delimited text into rows of cells. The text has one character for each byte, so that the
- * caller finds invalid UTF-8.
+ * Reads the rows of CSV with csv-parse. A cell has one character for each byte, so that the caller
+ * finds invalid UTF-8.
  *
- * Invariants:
- * - Lines that are well-formed and fit the header are one row, whatever their cells contain.
- * - Any other span of lines is broken, and costs only its first line, since a stray quote may have
- *   joined sound rows. Its other lines may also be the text of a cell, so their rows are marked.
+ * Invariant: no row follows broken quoting, since the next lines may be the text of a cell.
  */
-import { recordTextBytesMax } from './utf8-input.js';
+import { CsvError, type InfoField, type Options, parse } from 'csv-parse';
+import { usageError } from '../../../../runtime/base/index.js';
+import { parsedChunks } from '../../common/parsed-chunks.js';
+import { type InputChunks, recordTextBytesMax } from './utf8-input.js';
 
 /**
  * `double` is RFC 4180, and `escaped` the same with `\"` for a quote, as Spark writes it.
@@ -24,206 +24,125 @@ export interface CsvDialect {
   /** One space after a delimiter is no part of the cell. */
   readonly isSpaced: boolean;
   readonly quoting: Quoting;
-  readonly lineBreak: RegExp;
+  /** The line break that ends the first line. */
+  readonly lineBreak: string;
 }
 
-interface ScannedRow {
-  /** Without their quotes, but with their backslashes. */
+export interface CsvRow {
+  readonly line: number;
+  lastLine: number;
+  /** Without their quotes. With the quoting `backslash`, they keep their escapes. */
   readonly cells: string[];
   /** The indexes of the cells that were in quotes. */
   readonly quoted: number[];
-  /** Whether a space follows each delimiter. */
-  isSpaced: boolean;
+  bytes: number;
+  /** A quote within a plain cell opens nothing, so the row is whole. */
+  hasStrayQuote: boolean;
 }
 
-export interface CsvRow extends Readonly<ScannedRow> {
-  readonly line: number;
-  readonly lastLine: number;
-  /** The row begins within the span of a broken row. */
-  readonly isRecovered: boolean;
-  /** The row as the input has it, without its last line break. */
-  readonly text: string;
-  /** Null for a sound row. A broken row has what has arrived of its first line, split plainly. */
-  readonly fault: string | null;
-}
-
-interface TableShape {
-  /** The rows up to this line are not judged. */
-  readonly headerLine: number;
-  /** Judges each well-formed row of several lines. Null if it fits the header. */
-  readonly faultOfLines: (row: CsvRow) => string | null;
-}
-
-/** The `end` of a broken span is infinite if it is unknown. */
-type RowScan =
-  | { readonly kind: 'row'; readonly row: ScannedRow; readonly end: number }
-  | { readonly kind: 'broken'; readonly fault: string; readonly end: number }
-  | { readonly kind: 'incomplete' };
-
-const anyLineBreak = /\r\n?|\n/;
+export const anyLineBreak = /\r\n?|\n/g;
 export const plainQuotesAdvice = 'if quotes are plain characters, add --quoting none or backslash';
-
-const strayQuote =
+export const strayQuote =
   'a cell with a quote must be in quotes, and double its own; add --quoting escaped if a ' +
   `backslash precedes them; ${plainQuotesAdvice}`;
-const openQuote = `a quote never ends; ${plainQuotesAdvice}`;
-const tooLong: RowScan = {
-  kind: 'broken',
-  fault: `the row has more than ${recordTextBytesMax} bytes`,
-  end: Infinity,
+
+const faults: Partial<Record<CsvError['code'], string>> = {
+  CSV_QUOTE_NOT_CLOSED: `a quote never ends; ${plainQuotesAdvice}`,
+  CSV_MAX_RECORD_SIZE: `the row has more than ${recordTextBytesMax} bytes`,
 };
-const anyShape: TableShape = { headerLine: 0, faultOfLines: () => null };
-const incomplete: RowScan = { kind: 'incomplete' };
-const specialCharacters = { double: '"', escaped: '"', none: '', backslash: '\\\\' };
+const endsWithEscape = /(?<!\\)(?:\\\\)*\\$/;
 
-/**
- * Double quoting puts a carriage return of a value in quotes, so any line break may end a row. The
- * other formats write it bare, so it ends a row only if it ends the first line in the same way.
- */
-export function lineBreakFor(quoting: Quoting, start: string): RegExp {
-  const [first] = anyLineBreak.exec(start) ?? [];
-  if (hasQuotes(quoting) || first === '\r') return anyLineBreak;
-  return first === '\r\n' ? /\r?\n/ : /\n/;
+export function parserOptions({ delimiter, isSpaced, quoting, lineBreak }: CsvDialect): Options {
+  // Formats without quotes write the carriage return of a value bare.
+  const lineBreaks = hasQuotes(quoting) ? ['\r\n', '\r'] : [lineBreak];
+  return {
+    encoding: 'latin1',
+    delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter,
+    record_delimiter: [...lineBreaks, '\n'],
+    quote: hasQuotes(quoting) ? '"' : false,
+    escape: quoting === 'escaped' ? '\\' : '"',
+    relax_column_count: true,
+  };
 }
 
-export class CsvRows {
+/** Throws THEMIS_USAGE for broken quoting, after it has yielded the rows before it. */
+export async function* csvRows(
+  chunks: InputChunks,
+  dialect: CsvDialect,
+  firstLine: number,
+): AsyncGenerator<CsvRow> {
+  const collector = new RowCollector(dialect, firstLine);
+  const parser = parse({
+    ...parserOptions(dialect),
+    raw: dialect.quoting === 'escaped',
+    max_record_size: recordTextBytesMax,
+    cast: (cell, field) => collector.add(cell, field),
+    skip_records_with_error: true,
+    on_skip: (error) => {
+      if (error?.code !== 'INVALID_OPENING_QUOTE') throw error;
+    },
+  });
+  const { rows } = collector;
+  try {
+    // The parser keeps a part of each chunk. The last row may lack cells until the next one begins.
+    for await (const _ of parsedChunks(chunks, parser, Buffer.from))
+      yield* rows.splice(0, rows.length - 1);
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    const line = error['index'] === 0 ? collector.nextLine : rows.pop()?.line;
+    yield* rows;
+    throw usageError(`line ${line}: ${faults[error.code] ?? strayQuote}`);
+  }
+  yield* rows;
+}
+
+/** The parser's records do not show which cells had quotes, and it counts a quoted CRLF twice. */
+class RowCollector {
+  readonly rows: CsvRow[] = [];
+  nextLine: number;
   readonly #dialect: CsvDialect;
-  readonly #shape: TableShape;
-  readonly #cellEnd: RegExp;
-  readonly #lineEnd: RegExp;
-  /** The input from the start of the next row. */
-  #text = '';
-  #line = 1;
-  /** The length at which an incomplete row is scanned again. It doubles, which keeps time linear. */
-  #awaited = 0;
-  /** The text begins within the first line of a broken row. */
-  #isSkipping = false;
-  /** The last line that a broken row has spanned. */
-  #brokenUpTo = 0;
+  /** A backslash has escaped the delimiter or line break after the last cell. */
+  #isContinued = false;
+  #rawLength = 0;
 
-  constructor(dialect: CsvDialect, shape = anyShape) {
+  constructor(dialect: CsvDialect, firstLine: number) {
     this.#dialect = dialect;
-    this.#shape = shape;
-    const delimiter = `\\x${Buffer.from(dialect.delimiter).toString('hex')}`;
-    const { source } = dialect.lineBreak;
-    this.#cellEnd = new RegExp(
-      `[${delimiter}${specialCharacters[dialect.quoting]}]|${source}`,
-      'g',
-    );
-    this.#lineEnd = new RegExp(source, 'g');
+    this.nextLine = firstLine;
   }
 
-  *split(chunk: string, isLast: boolean): Generator<CsvRow> {
-    this.#text += chunk;
-    if (this.#text.length < this.#awaited && !isLast) return;
-    // A line feed may follow in the next chunk.
-    const text = !isLast && this.#text.endsWith('\r') ? this.#text.slice(0, -1) : this.#text;
-    let from = 0;
-    while (from < text.length) {
-      if (this.#isSkipping) {
-        const end = find(this.#lineEnd, text, from);
-        this.#isSkipping = end === text.length;
-        from = afterBreak(text, end);
-        continue;
-      }
-      let scan = this.#scan(text, from, isLast);
-      if (scan.kind === 'incomplete' && text.length - from > recordTextBytesMax) scan = tooLong;
-      if (scan.kind === 'incomplete') break;
-      if (scan.kind === 'broken') {
-        yield this.#broken(text, from, scan.end, scan.fault);
-        continue;
-      }
-      const row = this.#row(scan.row, text.slice(from, scan.end), null);
-      const isJudged = row.lastLine > row.line && row.line > this.#shape.headerLine;
-      const fault = isJudged ? this.#shape.faultOfLines(row) : null;
-      yield fault === null ? row : this.#broken(text, from, scan.end, fault);
-      if (fault !== null) continue;
-      this.#line = row.lastLine + 1;
-      from = afterBreak(text, scan.end);
+  add(parsed: string, field: InfoField): null {
+    const { delimiter, quoting, lineBreak } = this.#dialect;
+    const isFirst = field.index === 0;
+    const cell = quoting === 'escaped' ? this.#withBackslashes(parsed, field) : parsed;
+    if (isFirst && !this.#isContinued) {
+      const line = this.nextLine;
+      this.rows.push({ line, lastLine: 0, cells: [], quoted: [], bytes: 0, hasStrayQuote: false });
     }
-    this.#text = this.#text.slice(from);
-    this.#awaited = Math.min(2 * this.#text.length, recordTextBytesMax + 1);
-  }
-
-  #row(scanned: ScannedRow, text: string, fault: string | null): CsvRow {
-    const line = this.#line;
-    const isRecovered = line <= this.#brokenUpTo;
-    return { ...scanned, line, lastLine: this.#lastLine(text), isRecovered, text, fault };
-  }
-
-  #lastLine(span: string): number {
-    return this.#line + span.split(this.#dialect.lineBreak).length - 1;
-  }
-
-  #broken(input: string, from: number, end: number, fault: string): CsvRow {
-    const text = input.slice(from, find(this.#lineEnd, input, from));
-    const cells = text.split(this.#dialect.delimiter);
-    const row = this.#row({ cells, quoted: [], isSpaced: false }, text, fault);
-    const last = end === Infinity ? end : this.#lastLine(input.slice(from, end));
-    if (row.line > this.#shape.headerLine) this.#brokenUpTo = Math.max(this.#brokenUpTo, last);
-    this.#isSkipping = true;
-    this.#line++;
-    return row;
-  }
-
-  #scan(text: string, from: number, isLast: boolean): RowScan {
-    const { delimiter, isSpaced, quoting } = this.#dialect;
-    const row: ScannedRow = { cells: [], quoted: [], isSpaced: true };
-    let fault: string | null = null;
-    for (let start = from; ;) {
-      let end: number;
-      if (hasQuotes(quoting) && text[start] === '"') {
-        end = afterClosingQuote(text, start, quoting);
-        if (end < 0 && !isLast) return incomplete;
-        if (end < 0) return { kind: 'broken', fault: fault ?? openQuote, end: Infinity };
-        row.quoted.push(row.cells.length);
-        row.cells.push(unquoted(text.slice(start + 1, end - 1), quoting));
-      } else {
-        end = this.#plainCellEnd(text, start);
-        row.cells.push(text.slice(start, end));
-      }
-      while (end < text.length && !`${delimiter}\r\n`.includes(text.charAt(end))) {
-        fault = strayQuote;
-        // The scan goes on to the end of the span. Within a span, that would take quadratic time.
-        if (this.#line <= this.#brokenUpTo) return { kind: 'broken', fault, end };
-        end = this.#plainCellEnd(text, end + 1);
-      }
-      if (end === text.length && !isLast) return incomplete;
-      if (text[end] !== delimiter)
-        return fault === null ? { kind: 'row', row, end } : { kind: 'broken', fault, end };
-      const hasSpace = text[end + 1] === ' ';
-      row.isSpaced &&= hasSpace;
-      start = end + (isSpaced && hasSpace ? 2 : 1);
+    const row = this.rows.at(-1) as CsvRow;
+    if (isFirst) this.nextLine++;
+    if (field.quoting) {
+      row.quoted.push(row.cells.length);
+      this.nextLine += cell.match(anyLineBreak)?.length ?? 0;
+    } else if (hasQuotes(quoting) && cell.includes('"')) {
+      // After white space, the quote was probably meant to open a cell.
+      if (/^\s+"/.test(cell)) throw new CsvError('INVALID_OPENING_QUOTE', '');
+      row.hasStrayQuote = true;
     }
+    const begun = this.#isContinued ? row.cells.pop() + (isFirst ? lineBreak : delimiter) : '';
+    row.cells.push(begun + cell);
+    row.lastLine = this.nextLine - 1;
+    row.bytes += cell.length + 1;
+    if (row.bytes > recordTextBytesMax) throw new CsvError('CSV_MAX_RECORD_SIZE', '');
+    this.#isContinued = quoting === 'backslash' && endsWithEscape.test(cell);
+    return null;
   }
 
-  #plainCellEnd(text: string, start: number): number {
-    let end = find(this.#cellEnd, text, start);
-    if (this.#dialect.quoting !== 'backslash') return end;
-    while (text[end] === '\\') end = find(this.#cellEnd, text, end + 2);
-    return end;
+  /** Within quotes, the parser drops the backslash before any character, as in `C:\new`. */
+  #withBackslashes(parsed: string, { index, quoting, raw = '' }: InfoField): string {
+    const source = raw.slice(index === 0 ? 0 : this.#rawLength);
+    this.#rawLength = raw.length;
+    if (!quoting) return parsed;
+    const inner = source.slice(source.indexOf('"') + 1, source.lastIndexOf('"'));
+    return inner.replace(/\\(["\\\r\n])/g, '$1');
   }
-}
-
-/** The index of the next match of the global pattern, or else the text's length. */
-function find(pattern: RegExp, text: string, from: number): number {
-  pattern.lastIndex = from;
-  return pattern.exec(text)?.index ?? text.length;
-}
-
-function afterBreak(text: string, at: number): number {
-  return Math.min(text.length, at + (text.startsWith('\r\n', at) ? 2 : 1));
-}
-
-/** -1 if the text has no closing quote. */
-function afterClosingQuote(text: string, opening: number, quoting: Quoting): number {
-  const special = quoting === 'escaped' ? /["\\]/g : /"/g;
-  let at = find(special, text, opening + 1);
-  while (text[at] === '\\' || (quoting === 'double' && text.startsWith('""', at)))
-    at = find(special, text, at + 2);
-  return at < text.length ? at + 1 : -1;
-}
-
-function unquoted(cell: string, quoting: Quoting): string {
-  return quoting === 'escaped' ? cell.replace(/\\(["\\\n])/g, '$1') : cell.replaceAll('""', '"');
 }

@@ -1,21 +1,34 @@
 /**
  * Turns the rows of CSV into records, as spreadsheets and databases mean them.
  *
- * Invariant: a cell never swallows a line that is a row of this table, unless the user has
- * stated the quoting; then it gets a warning.
+ * Invariant: a row of several lines ends the import if a stray quote may have joined them. So a row
+ * that is skipped is one whole record.
  */
-import { bufferOf, usageError } from '../../../../runtime/base/index.js';
+import { usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
 import { type CsvHeader, decodedCell, findHeader } from './csv-header.js';
-import { type CsvRow, CsvRows, plainQuotesAdvice, type Quoting } from './csv-rows.js';
+import {
+  anyLineBreak,
+  type CsvRow,
+  csvRows,
+  plainQuotesAdvice,
+  type Quoting,
+  strayQuote,
+} from './csv-rows.js';
 import { type Doubt, type FieldTypes, type ImportedFields, isTextType } from './field-types.js';
 import { isNullWord, nullAdvice } from './null-words.js';
-import { type InputChunks, peek } from './utf8-input.js';
+import { valueOfCell } from './sheet-cells.js';
+import type { PeekedInput } from './utf8-input.js';
 
 interface CsvReading {
   readonly key: readonly string[];
   readonly types: FieldTypes;
   readonly doubt: Doubt;
+}
+
+interface CsvRecord {
+  readonly record: ImportedFields;
+  readonly expiresMs?: number | undefined;
 }
 
 /** Databases write these without quoting, and a spreadsheet's cell seldom contains one. */
@@ -34,84 +47,71 @@ const mergedRows = 'a cell spans lines that look like rows';
 
 export class CsvTable {
   readonly header: CsvHeader;
-  readonly #chunks: InputChunks;
+  readonly #input: PeekedInput;
   readonly #reading: CsvReading;
   /** For a row that may have several lines by mistake. */
   readonly #linesAdvice: string;
   /** Null without `--null`. */
   readonly #nulls: readonly string[] | null;
   readonly #isQuotingStated: boolean;
-  /** The user has named no quoting, and the file may have none. */
-  readonly #mayLackQuoting: boolean;
+  /** As the input has them. */
+  #headerRow: Pick<CsvRow, 'cells' | 'quoted'> = { cells: [], quoted: [] };
 
   /** Throws THEMIS_USAGE. */
-  static async read(input: InputChunks, settings: Settings, reading: CsvReading) {
-    const { head, chunks } = await peek(input, () => false);
-    const quoting = (settings.text('quoting') ?? 'double') as Quoting;
-    const header = findHeader(head, reading.key, settings.text('delimiter'), quoting);
-    return new CsvTable(header, chunks, settings, reading);
-  }
-
-  private constructor(
-    header: CsvHeader,
-    chunks: InputChunks,
-    settings: Settings,
-    reading: CsvReading,
-  ) {
-    this.header = header;
-    this.#chunks = chunks;
+  constructor(input: PeekedInput, settings: Settings, reading: CsvReading) {
+    const quoting = settings.text('quoting') as Quoting | null;
+    this.header = findHeader(
+      input.head,
+      reading.key,
+      settings.text('delimiter'),
+      quoting ?? 'double',
+    );
+    this.#input = input;
     this.#reading = reading;
     this.#linesAdvice =
-      header.dialect.quoting === 'backslash'
+      quoting === 'backslash'
         ? 'a backslash at the end of a line continues it; if it is a plain character, use --quoting none'
         : plainQuotesAdvice;
     this.#nulls = settings.text('null')?.split(',') ?? null;
-    this.#isQuotingStated = settings.text('quoting') !== null;
-    this.#mayLackQuoting =
-      !this.#isQuotingStated &&
-      dumpDelimiters.includes(header.dialect.delimiter) &&
-      header.row.quoted.length === 0;
-    if (this.#swallowsRow(header.row)) reading.doubt(`${mergedRows}; ${this.#linesAdvice}`);
+    this.#isQuotingStated = quoting !== null || this.header.isExport;
+    if (this.header.isExport && this.#nulls !== null)
+      throw usageError('--null is for other CSV, and the input is an export');
   }
 
-  /** The rows below the header, except empty lines. */
+  /** The rows below the header, except empty lines. Throws THEMIS_USAGE for broken quoting. */
   async *rows(): AsyncGenerator<CsvRow> {
-    const { dialect, row: header } = this.header;
-    const splitter = new CsvRows(dialect, {
-      headerLine: header.lastLine,
-      faultOfLines: ({ cells, lastLine }) => {
-        const fault = this.#faultOfLength(cells.length);
-        return fault && `${fault} (up to line ${lastLine}); ${this.#linesAdvice}`;
-      },
-    });
-    const dataRows = function* (chunk: string, isLast: boolean) {
-      for (const row of splitter.split(chunk, isLast))
-        if (row.line > header.line && row.text !== '') yield row;
-    };
-    for await (const chunk of this.#chunks)
-      yield* dataRows(bufferOf(chunk).toString('latin1'), false);
-    yield* dataRows('', true);
+    const { dialect, titleLines, titleBytes } = this.header;
+    for await (const row of csvRows(this.#input.from(titleBytes), dialect, titleLines + 1)) {
+      const isHeader = row.line === titleLines + 1;
+      if (isHeader) this.#headerRow = row;
+      const fault = isHeader || row.lastLine > row.line ? this.#faultOfLines(row) : null;
+      if (fault !== null) throw usageError(`${locationOf(row)}: ${fault}`);
+      if (!isHeader && (row.bytes > 1 || row.quoted.length > 0)) yield row;
+    }
   }
 
-  /**
-   * Null for a row of empty cells. Throws THEMIS_USAGE for a broken row, or one that does not fit
-   * the header or the types.
-   */
-  record(row: CsvRow): ImportedFields | null {
+  #faultOfLines(row: CsvRow): string | null {
+    if (row.hasStrayQuote) return strayQuote;
+    const fault = this.#faultOfLength(row.cells.length);
+    if (fault !== null) return `${fault}; ${this.#linesAdvice}`;
+    if (this.#isQuotingStated || !this.#swallowsRow(row)) return null;
+    return `${mergedRows}; ${plainQuotesAdvice}, else --quoting double`;
+  }
+
+  /** Null for a row of empty cells. Throws THEMIS_USAGE if it does not fit the header or the types. */
+  record(row: CsvRow): CsvRecord | null {
     const { columns, dialect } = this.header;
     const { doubt } = this.#reading;
     const { cells } = row;
-    if (row.fault === null && cells.every((cell) => /^[ \t]*$/.test(cell))) {
+    if (cells.every((cell) => /^[ \t]*$/.test(cell))) {
       doubt('skipped, since all cells are empty');
       return null;
     }
-    const fault = row.fault ?? this.#faultOfLength(cells.length);
+    const fault = row.hasStrayQuote ? strayQuote : this.#faultOfLength(cells.length);
     if (fault !== null) throw usageError(fault);
-    const swallowsRow = this.#swallowsRow(row);
-    if (swallowsRow && !this.#isQuotingStated && cells.join('').includes(dialect.delimiter))
-      throw usageError(`${mergedRows}; ${plainQuotesAdvice}, else --quoting double`);
-    if (cells.every((cell, at) => cell.trim() === this.header.row.cells[at]?.trim()))
+    if (cells.every((cell, at) => cell.trim() === this.#headerRow.cells[at]?.trim()))
       throw usageError('the row repeats the header');
+    if (this.header.isExport) return this.#exported(cells.map(decodedCell));
     const fields = cells.flatMap((_, at) => {
       const name = columns[at] as string;
       const value = this.#value(row, at, name, doubt);
@@ -125,14 +125,25 @@ export class CsvTable {
       return name === '' ? [] : [[name, value] as const];
     });
     const record = this.#reading.types.applyTo(Object.fromEntries(fields), { dialect, doubt });
-    if (swallowsRow) doubt(`${mergedRows}; ${this.#linesAdvice}`);
-    if (row.isRecovered) doubt('read as a row, but may be text in a cell of a broken row above');
-    return record;
+    if (this.#swallowsRow(row)) doubt(`${mergedRows}; ${this.#linesAdvice}`);
+    return { record };
+  }
+
+  #exported(cells: readonly string[]): CsvRecord {
+    const { types, doubt } = this.#reading;
+    const fields = this.header.columns.flatMap((name, at) =>
+      cells[at] ? [[name, valueOfCell(cells[at])] as const] : [],
+    );
+    const expiry = cells.at(-1);
+    return {
+      record: types.applyTo(Object.fromEntries(fields), { dialect: null, doubt }),
+      expiresMs: expiry ? Number(expiry) : undefined,
+    };
   }
 
   #faultOfLength(length: number): string | null {
     if (this.#fits(length)) return null;
-    return `the header has ${this.header.columns.length} cells, and this row has ${length}`;
+    return `the header has ${this.#headerRow.cells.length} cells, and this row has ${length}`;
   }
 
   #value({ cells, quoted }: CsvRow, at: number, column: string, doubt: Doubt): string | null {
@@ -146,7 +157,7 @@ export class CsvTable {
     if (this.#nulls === null && !isQuoted && isNullWord(cell) && isText)
       doubt(`${column} has the string ${cell}; ${nullAdvice(cell)}`);
     if (isEscaped) return cell.replace(/\\(.)/gs, (_, next: string) => escapes[next] ?? next);
-    if (!this.#mayLackQuoting) return cell;
+    if (!this.#mayLackQuoting()) return cell;
     if (!isQuoted && /\\[\\nrt]/.test(cell))
       doubt(`${column} keeps its backslashes; if they are escapes, add --quoting backslash`);
     if (isQuoted && !/["\r\n\t|]/.test(cell))
@@ -154,22 +165,34 @@ export class CsvTable {
     return cell;
   }
 
+  #mayLackQuoting(): boolean {
+    const isDump = dumpDelimiters.includes(this.header.dialect.delimiter);
+    return isDump && !this.#isQuotingStated && this.#headerRow.quoted.length === 0;
+  }
+
   /** Unnamed columns at the end may be missing. */
   #fits(length: number): boolean {
-    const { columns } = this.header;
+    const { columns, isExport } = this.header;
+    if (isExport) return length === columns.length + 1;
     return length > columns.findLastIndex((name) => name !== '') && length <= columns.length;
   }
 
   /** Whether a line that begins within a cell has as many cells as a row. */
-  #swallowsRow({ text, cells }: CsvRow): boolean {
-    const { delimiter, lineBreak } = this.header.dialect;
-    if (!lineBreak.test(text)) return false;
+  #swallowsRow({ line, lastLine, cells, quoted }: CsvRow): boolean {
+    if (lastLine === line) return false;
+    const { delimiter } = this.header.dialect;
     return cells.some((cell, at) => {
-      const lines = cell.split(lineBreak).slice(1);
-      return lines.some((line, number) => {
+      // Quotes that join two rows enclose a delimiter, unless a row is one cell.
+      if (quoted.includes(at) && !cell.includes(delimiter) && !this.#fits(1)) return false;
+      const lines = cell.split(anyLineBreak).slice(1);
+      return lines.some((text, number) => {
         const cellsBehind = number === lines.length - 1 ? cells.length - at - 1 : 0;
-        return this.#fits(line.split(delimiter).length + cellsBehind);
+        return this.#fits(text.split(delimiter).length + cellsBehind);
       });
     });
   }
+}
+
+export function locationOf({ line, lastLine }: CsvRow): string {
+  return `line ${line}${lastLine > line ? ` to line ${lastLine}` : ''}`;
 }

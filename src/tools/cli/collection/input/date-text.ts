@@ -1,24 +1,23 @@
 /** Dates as spreadsheets and databases write them. The result never depends on this machine. */
-import { parseIsoDate, usageError } from '../../../../runtime/base/index.js';
+import { usageError } from '../../../../runtime/base/index.js';
 
 export interface DateStyle {
   /** `dmy` or `mdy`, for dates that end with the year. */
   readonly order: string | null;
   /** For dates without an offset. */
-  readonly zone: Intl.DateTimeFormat | null;
+  readonly zone: string | null;
 }
 
-const dayMs = 86_400_000;
 const dayAndTime = /^(\d{1,4})[-/.](\d\d?)[-/.](\d{1,4})(?:(?:T|,?\s+)(.+))?$/;
 const timeOfDay =
-  /^(\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?)\s*([AP]M)?\s*(Z|UTC|[+-]\d\d(?::?\d\d|:\d\d:[0-5]\d)?)?$/;
+  /^(\d\d?)(:\d\d(?::[0-5]\d(?:\.\d{1,9})?)?)\s*([AP]M)?\s*(Z|UTC|[+-]\d\d(?::?\d\d|:\d\d:\d\d)?)?$/;
 
 /** Throws THEMIS_USAGE. */
-export function zoneFormat(timeZone: string): Intl.DateTimeFormat {
+export function checkedZone(zone: string): string {
   try {
-    return new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+    return new Temporal.ZonedDateTime(0n, zone).timeZoneId;
   } catch {
-    throw usageError(`--time-zone ${timeZone} is unknown; give one such as UTC or Europe/Berlin`);
+    throw usageError(`--time-zone ${zone} is unknown; give one such as UTC or Europe/Berlin`);
   }
 }
 
@@ -29,26 +28,24 @@ export function parseDate(
   doubt: (text: string) => void,
 ): Date {
   const [, first = '', second = '', third = '', time] = dayAndTime.exec(text.toUpperCase()) ?? [];
-  const [, hour, rest, half, offset] = timeOfDay.exec(time ?? '0:00') ?? [];
-  if (hour === undefined || (first.length !== 4 && third.length !== 4)) {
+  const [, hour, rest = '', half, offset] = timeOfDay.exec(time ?? '0:00') ?? [];
+  if (hour === undefined || (first.length !== 4 && third.length !== 4))
     throw usageError('give a date such as 2030-12-31 or 2030-12-31T23:59:00Z');
-  }
+  if (half !== undefined && Number(hour) > 12) throw usageError('there is no such time');
+  if (time !== undefined && (offset ?? zone) === null)
+    throw usageError('add an offset such as Z, or import with --time-zone');
   const hours = half === undefined ? hour : (Number(hour) % 12) + (half === 'PM' ? 12 : 0);
   const day = yearFirst(first, second, third, order).map(twoDigits).join('-');
-  const suffix = offset === undefined || offset === 'UTC' ? 'Z' : offset.slice(0, 6);
-  const date = parseIsoDate(`${day}T${twoDigits(hours)}${rest}${suffix}`);
-  if (date === null || (half !== undefined && Number(hour) > 12))
-    throw usageError('there is no such day or time');
-  if (/\.\d{3}0*[1-9]/.test(rest ?? ''))
+  const local = `${day}T${twoDigits(hours)}${rest}`;
+  if (/\.\d{3}0*[1-9]/.test(rest))
     doubt('was cut to the milliseconds of a date; the type string keeps all digits');
-  if (offset !== undefined) {
-    // PostgreSQL writes the offset of a local mean time with its seconds.
-    const seconds = Number(offset.slice(7)) * (offset.startsWith('-') ? -1 : 1);
-    return new Date(date.getTime() - seconds * 1000);
+  try {
+    if (offset === undefined && zone !== null) return inZone(local, zone, doubt);
+    const suffix = offset?.replace('UTC', 'Z') ?? 'Z';
+    return new Date(Temporal.Instant.from(local + suffix).epochMilliseconds);
+  } catch (error) {
+    throw error instanceof RangeError ? usageError('there is no such day or time') : error;
   }
-  if (zone !== null) return inZone(date.getTime(), zone, doubt);
-  if (time === undefined) return date;
-  throw usageError('add an offset such as Z, or import with --time-zone');
 }
 
 function yearFirst(first: string, second: string, third: string, order: string | null): string[] {
@@ -62,21 +59,11 @@ function twoDigits(number: string | number): string {
   return String(number).padStart(2, '0');
 }
 
-/** As in Temporal, a time that the zone repeats or skips takes the offset from before the change. */
-function inZone(localMs: number, zone: Intl.DateTimeFormat, doubt: (text: string) => void): Date {
-  const before = offsetAt(localMs - dayMs, zone);
-  const after = offsetAt(localMs + dayMs, zone);
-  const fitting = [...new Set([before, after])].filter(
-    (offsetMs) => offsetAt(localMs - offsetMs, zone) === offsetMs,
-  );
-  if (fitting.length === 0) doubt('has a time that --time-zone skips; it was moved forward');
-  if (fitting.length === 2) doubt('has a time that --time-zone repeats; the earlier was taken');
-  return new Date(localMs - (fitting[0] ?? before));
-}
-
-function offsetAt(ms: number, zone: Intl.DateTimeFormat): number {
-  const [, sign, hours = 0, minutes = 0, seconds = 0] =
-    /GMT(.)(\d\d):(\d\d)(?::(\d\d))?/.exec(zone.format(ms)) ?? [];
-  const offsetMs = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
-  return sign === '+' ? offsetMs : -offsetMs;
+function inZone(local: string, zone: string, doubt: (text: string) => void): Date {
+  const plain = Temporal.PlainDateTime.from(local);
+  const zoned = plain.toZonedDateTime(zone);
+  if (!plain.equals(zoned)) doubt('has a time that --time-zone skips; it was moved forward');
+  else if (!zoned.equals(plain.toZonedDateTime(zone, { disambiguation: 'later' })))
+    doubt('has a time that --time-zone repeats; the earlier was taken');
+  return new Date(zoned.epochMilliseconds);
 }

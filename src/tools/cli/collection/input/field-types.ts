@@ -4,7 +4,7 @@ import { mapElements, mapField } from '../../../../modules/collection/index.js';
 import { isBytes, isThemisError, usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
 import type { CsvDialect } from './csv-rows.js';
-import { type DateStyle, parseDate, zoneFormat } from './date-text.js';
+import { checkedZone, type DateStyle, parseDate } from './date-text.js';
 import { parseJson, parsePlainJson } from './json-record.js';
 import { isNullWord, nullAdvice } from './null-words.js';
 import { isWhole, keepsDigits } from './number-digits.js';
@@ -68,7 +68,7 @@ export class FieldTypes {
     return new FieldTypes(new Map(types), {
       decimal,
       order,
-      zone: zone === null ? null : zoneFormat(zone),
+      zone: zone === null ? null : checkedZone(zone),
     });
   }
 

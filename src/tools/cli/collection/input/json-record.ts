@@ -38,7 +38,7 @@ const noneKept: LongNumbers = {
 const mongoTag =
   /^\$(?:oid|uuid|symbol|number(?:Int|Long|Double|Decimal)|binary|regex|regularExpression|timestamp|minKey|maxKey|code|dbPointer)$/;
 /** Above the depth of any record with its tags, and far below that of the stack. */
-const depthMax = 256;
+export const depthMax = 256;
 
 export interface RecordReading {
   /** Only what Themis has printed has a further `$` before each name that begins with one. */
@@ -79,59 +79,52 @@ function refuseRepeatedField(text: string): void {
   }
 }
 
-export function parseJson(text: string): unknown {
-  return fromTagged(retagged(parsePlainJson(text, noneKept), { isEscaped: false }, 0));
+export function parseJson(text: string, reading: RecordReading = { isEscaped: false }): unknown {
+  return fromTagged(retagged(parsePlainJson(text, noneKept), reading, 0));
 }
 
 /** Knows no tags. Throws THEMIS_USAGE. */
 export function parsePlainJson(text: string, long: LongNumbers): unknown {
+  // A reviver is slow, and few texts have such a number.
+  const mayRound = /\d[\d.]{15}|\de[+-]?\d{3}/i.test(text);
   let json: unknown;
   try {
-    json = JSON.parse(text);
+    json = JSON.parse(text, mayRound ? keptIfLong : undefined);
   } catch (error) {
     throw usageError(`that is no JSON (${messageOf(error)})`);
   }
-  const quoted = withLongNumbersQuoted(text);
-  return quoted === text ? json : withLongNumbers(json, JSON.parse(quoted), [], long);
+  return mayRound ? withLongNumbers(json, [], long) : json;
 }
 
-/** `JSON.parse` would round them. Takes valid JSON. */
-function withLongNumbersQuoted(text: string): string {
-  if (!/\d[\d.]{15}|\de[+-]?\d{3}/i.test(text)) return text;
-  let isInString = false;
-  return text.replace(/\\.|"|-?\d[\d.e+-]*/gi, (token) => {
-    if (token === '"') isInString = !isInString;
-    return isInString || token === '"' || isHarmless(token) ? token : `"${token}"`;
-  });
+function keptIfLong(_: string, value: unknown, { source = '' } = {}): unknown {
+  return typeof value === 'number' && !isHarmless(source) ? JSON.rawJSON(source) : value;
 }
 
 function isHarmless(number: string): boolean {
   return isWhole(number) ? Number.isSafeInteger(Number(number)) : keepsDigits(number);
 }
 
-/** `quoted` is `json` with a string in place of each long number. Null in `path` is an array. */
+/** Decides on each number that `keptIfLong` has kept. Null in `path` is an array. */
 function withLongNumbers(
   json: unknown,
-  quoted: unknown,
   path: readonly (string | null)[],
   long: LongNumbers,
 ): unknown {
   if (path.length > depthMax) throw usageError('the JSON is nested too deeply');
-  const inner = (value: unknown, at: string | number) => {
-    const step = typeof at === 'string' ? at : null;
-    return withLongNumbers(value, Object(quoted)[at], [...path, step], long);
-  };
-  if (Array.isArray(json)) return json.map(inner);
-  if (isObject(json))
+  const inner = (value: unknown, step: string | null) =>
+    withLongNumbers(value, [...path, step], long);
+  if (Array.isArray(json)) return json.map((one) => inner(one, null));
+  if (!isObject(json)) return json;
+  if (!JSON.isRawJSON(json))
     return Object.fromEntries(Object.entries(json).map(([name, one]) => [name, inner(one, name)]));
-  if (typeof json !== 'number' || typeof quoted !== 'string') return json;
+  const digits = json.rawJSON;
   const field = path.filter((step) => step !== null).join('.');
-  if (long.isKept(field)) return quoted;
+  if (long.isKept(field)) return digits;
   // Two ids could become one. But JavaScript itself writes a large number with rounded digits.
-  if (isWhole(quoted) && !isShortest(quoted))
-    throw usageError(`${quoted} is too long for a number; ${long.advice(quoted)}`);
-  if (!keepsDigits(quoted)) long.onRounded(field, quoted);
-  return json;
+  if (isWhole(digits) && !isShortest(digits))
+    throw usageError(`${digits} is too long for a number; ${long.advice(digits)}`);
+  if (!keepsDigits(digits)) long.onRounded(field, digits);
+  return Number(digits);
 }
 
 function isObject(json: unknown): json is JsonObject {
