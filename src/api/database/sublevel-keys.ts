@@ -124,7 +124,8 @@ export class SublevelKeys {
     const { onClose } = stored;
     if (onClose === undefined) return cursor;
     cursor.onClose = onClose;
-    stored.onClose = () => cursor.onClose?.();
+    const closed = () => cursor.onClose?.();
+    stored.onClose = closed;
     return cursor;
   }
 

@@ -256,9 +256,10 @@ export function closingLoop(
   const generator = prototype[Symbol.asyncIterator].call(iterator) as LoopGenerator;
   const { return: leave, throw: fail } = generator;
   const close = () => iterator.close();
-  generator.return = (value) => leave.call(generator, value).finally(close);
-  generator.throw = (error) => fail.call(generator, error).finally(close);
-  return generator;
+  return Object.assign(generator, {
+    return: (value: undefined) => leave.call(generator, value).finally(close),
+    throw: (error: unknown) => fail.call(generator, error).finally(close),
+  });
 }
 
 /** Speeds up `for await`: an item that is in memory is returned without a step of the generator. */

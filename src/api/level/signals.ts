@@ -76,9 +76,10 @@ export function abortable<T>(
       checkSignal(signal);
       isSent = true;
     };
-    sending.refused = (): void => {
+    const refused = (): void => {
       isSent = false;
     };
+    sending.refused = refused;
     const stop = onAbort(signal, () => reject(isSent ? abandoned(signal) : aborted(signal)));
     new Promise<T>((start) => start(work(sending))).then(resolve, reject).finally(stop);
   });

@@ -5,15 +5,13 @@ const ignore = (): void => undefined;
 
 /** A promise that is settled from outside. Its rejection never counts as unhandled. */
 export class Deferred<T = void> {
-  resolve: (value: T) => void = ignore;
-  reject: (error: unknown) => void = ignore;
-  readonly promise: Promise<T> = new Promise((resolve, reject) => {
-    this.resolve = resolve;
-    this.reject = (error) => {
-      this.promise.catch(ignore);
-      reject(error);
-    };
-  });
+  readonly #resolvers = Promise.withResolvers<T>();
+  readonly promise: Promise<T> = this.#resolvers.promise;
+  readonly resolve: (value: T) => void = this.#resolvers.resolve;
+  readonly reject = (error: unknown): void => {
+    this.promise.catch(ignore);
+    this.#resolvers.reject(error);
+  };
 }
 
 /** A condition variable for promises. */

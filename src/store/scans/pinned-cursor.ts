@@ -13,12 +13,17 @@ import {
 import type { PinHolder, SnapshotPin, SnapshotPins } from './snapshot-pins.js';
 
 const done = Promise.resolve();
+const emptyCursor: StoreCursor = {
+  nextv: async () => [],
+  seek: () => undefined,
+  close: () => done,
+};
 
 /**
  * Invariant: the inner cursor is closed once, by `close` or after the read in flight at the expiry.
  */
 export class PinnedCursor implements StoreCursor {
-  readonly #cursor: StoreCursor;
+  #cursor: StoreCursor;
   readonly #pin: SnapshotPin;
   #reading: Promise<unknown> = done;
 
@@ -26,9 +31,9 @@ export class PinnedCursor implements StoreCursor {
     this.#cursor = cursor;
     this.#pin = pins.grant(holder, async () => {
       await this.#reading.catch(harmless('the reader gets the error'));
-      await cursor.close();
+      await this.#cursor.close();
     });
-    if (cursor.onClose !== undefined) cursor.onClose = () => this.#pin.close();
+    if (cursor.onClose !== undefined) cursor.onClose = this.#pin.close.bind(this.#pin);
   }
 
   get hasExpired(): boolean {
@@ -64,10 +69,13 @@ export class PinnedCursor implements StoreCursor {
     if (!this.#pin.hasExpired) this.#cursor.seek(target);
   }
 
+  /** Drops the cursor and its pages: a closed iterator survives scavenges (READS.md, "Garbage"). */
   close(): Promise<void> {
-    // Drops the last page, which the garbage collector would otherwise promote.
+    if (!this.#pin.close()) return done;
+    const cursor = this.#cursor;
+    this.#cursor = emptyCursor;
     this.#reading = done;
-    return this.#pin.close() ? this.#cursor.close() : done;
+    return cursor.close();
   }
 
   #remember<T>(read: Promise<T>): Promise<T> {
