@@ -26,6 +26,8 @@ export interface SloQuestion {
 export interface Durability {
   /** Large values that cannot be read. */
   readonly lostValues: number;
+  /** Shards with damaged keys that no copy can restore; absent without any. */
+  readonly damagedShards?: number;
   /** Working replicas of the shard with the fewest; null before the first verdict. */
   readonly replicas: number | null;
   /** Replicas that a shard of keys is meant to have. */

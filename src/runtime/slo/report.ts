@@ -88,6 +88,8 @@ export interface SloReport {
   readonly consistency_slos: readonly ConsistencySlo[];
   readonly durability_slo: {
     readonly lost_values: number;
+    /** Shards with damaged keys that no copy can restore. The number of such keys is unknown. */
+    readonly damaged_shards: number;
     readonly replicas: number;
     readonly min_replicas: number;
     readonly met: boolean;
@@ -198,6 +200,7 @@ function durability(
 ): SloReport['durability_slo'] {
   const all = answers.map((answer) => answer.durability);
   const lost_values = Math.max(...all.map(({ lostValues }) => lostValues));
+  const damaged_shards = Math.max(...all.map(({ damagedShards = 0 }) => damagedShards));
   const known = all.flatMap((one) => one.replicas ?? []);
   const replicas = known.length === 0 ? 0 : Math.min(...known);
   const usual = all.map(({ voters, wanted = limits.replicasDefault }) => Math.min(voters, wanted));
@@ -205,9 +208,10 @@ function durability(
   const min_replicas = known.length === 0 ? 0 : wanted;
   return {
     lost_values,
+    damaged_shards,
     replicas,
     min_replicas,
-    met: lost_values === 0 && replicas >= min_replicas,
+    met: lost_values + damaged_shards === 0 && replicas >= min_replicas,
   };
 }
 
@@ -258,8 +262,9 @@ function alertsOf(report: Omit<SloReport, 'active_alerts' | 'alert_count' | 'war
   for (const { shard_id, avg_replication_lag_ms, target_lag_ms, met } of report.consistency_slos) {
     if (!met) violated(`replication_lag:${shard_id}`, avg_replication_lag_ms, target_lag_ms);
   }
-  const { lost_values, replicas, min_replicas } = report.durability_slo;
+  const { lost_values, damaged_shards, replicas, min_replicas } = report.durability_slo;
   if (lost_values > 0) violated('data_loss', lost_values, 0);
+  if (damaged_shards > 0) violated('damaged_shards', damaged_shards, 0);
   if (replicas < min_replicas) violated('min_replicas', replicas, min_replicas);
   const { max_ms, target_ms, met } = report.election_slo;
   if (!met) violated('leader_election_time', max_ms, target_ms);

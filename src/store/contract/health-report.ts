@@ -12,6 +12,7 @@ export interface SingleReport {
   readonly kind: 'single';
   /** It takes no writes, or has lost keys. */
   readonly isFailed: boolean;
+  readonly hasLostKeys?: boolean;
   readonly findings: readonly string[];
   readonly caveats: readonly string[];
   readonly devices: readonly DeviceStatus[];
@@ -56,6 +57,8 @@ export interface Health {
   readonly replicasWanted?: number;
   /** Zones whose loss would cause an outage. Absent without any, and in a cluster of one zone. */
   readonly criticalZones?: readonly CriticalZone[];
+  /** Shards with damaged keys that no copy can restore; 1 in a plain store. Absent without any. */
+  readonly damagedShards?: readonly number[];
   /** One sentence for each problem; empty when healthy. */
   readonly findings: readonly string[];
   /** One sentence for each weaker guarantee, or problem of this client; none affects the verdict. */
@@ -85,13 +88,14 @@ export interface NodeHealth extends NodeRecord {
   readonly version: string | null;
   /** The version of its package. Absent if silent. */
   readonly release?: string;
-  /** The first that applies, from `silent` on. `expired`: its certificate. */
+  /** The first that applies, from `silent` on. `expired`: its certificate. `damaged`: lost keys. */
   readonly condition:
     | 'silent'
     | 'starting'
     | 'expired'
     | 'not storing'
     | 'cut off'
+    | 'damaged'
     | 'behind'
     | 'draining'
     | 'ok';

@@ -177,12 +177,17 @@ function leave(
       kind: 'leave',
       node,
       shard: null,
-      done: groups.length - held.length,
-      total: groups.length,
+      ...shardProgress(groups, held),
       unit: 'shards',
       waitsFor: obstacles.find((obstacle) => obstacle !== null) ?? null,
     }),
   ];
+}
+
+/** Leaves out the metadata shard, as every other count of shards does. */
+function shardProgress(all: readonly { readonly group: number }[], left: typeof all) {
+  const count = (groups: typeof all) => groups.filter(({ group }) => group !== 0).length;
+  return { done: count(all) - count(left), total: count(all) };
 }
 
 /** Values keep their code, and each fragment of a stripe needs a node of its own. */
@@ -213,8 +218,7 @@ function drain({ node, report }: ReportedNode, { cluster, groups }: JudgedCluste
       kind: 'drain',
       node,
       shard: null,
-      done: report.groups.length - led.length,
-      total: report.groups.length,
+      ...shardProgress(report.groups, led),
       unit: 'shards',
       waitsFor: stuck.length > 0 ? `a replica of ${groupsName(stuck)} that has caught up` : rest,
     }),

@@ -2,7 +2,7 @@
 import type { Durability } from '../../runtime/slo/index.js';
 import type { GroupHealth, Health } from '../contract/index.js';
 
-interface Judged extends Pick<Health, 'shards' | 'replicasWanted'> {
+interface Judged extends Pick<Health, 'shards' | 'replicasWanted' | 'damagedShards'> {
   readonly groups: readonly Pick<GroupHealth, 'group' | 'nodes' | 'slots' | 'replicas'>[];
 }
 
@@ -10,8 +10,9 @@ interface Judged extends Pick<Health, 'shards' | 'replicasWanted'> {
 export function durabilityOf(health: Judged | null, node = 0): Durability {
   if (health === null) return { lostValues: 0, replicas: null, voters: 0 };
   const lostValues = health.shards.reduce((sum, one) => sum + one.documentsUnrecoverable, 0);
+  const damage = health.damagedShards && { damagedShards: health.damagedShards.length };
   // A store without replicas has no groups, and is its own copy.
-  if (health.groups.length === 0) return { lostValues, replicas: 1, voters: 1 };
+  if (health.groups.length === 0) return { lostValues, ...damage, replicas: 1, voters: 1 };
   // A new shard holds no keys until its split is done.
   const used = health.groups.filter(({ group, slots }) => group === 0 || slots > 0);
   const counted = used.map(({ replicas }) => replicas.filter(({ counts }) => counts));
@@ -24,6 +25,7 @@ export function durabilityOf(health: Judged | null, node = 0): Durability {
   }
   return {
     lostValues,
+    ...damage,
     replicas: Math.min(...counted.map(({ length }) => length)),
     voters: Math.max(0, ...shards.map(({ nodes }) => nodes.length)),
     ...(health.replicasWanted && { wanted: health.replicasWanted }),

@@ -44,6 +44,7 @@ function verdictOf(isFailed: boolean, findings: readonly string[]): Health['verd
 
 function judgeSingle({
   isFailed,
+  hasLostKeys,
   caveats,
   devices,
   values,
@@ -59,7 +60,17 @@ function judgeSingle({
   });
   const activities = repairActivities(values, []);
   const facts = { findings, caveats, devices, shards: values, ...(audit && { audit }) };
-  return { verdict, ...wording, mayFail: 0, ...facts, nodes: [], groups: [], activities };
+  const damage = hasLostKeys && { damagedShards: [1] };
+  return {
+    verdict,
+    ...wording,
+    mayFail: 0,
+    ...facts,
+    ...damage,
+    nodes: [],
+    groups: [],
+    activities,
+  };
 }
 
 function judgeCluster(cluster: ClusterReport): Health {
@@ -74,13 +85,14 @@ function judgeCluster(cluster: ClusterReport): Health {
   const having = (...conditions: NodeHealth['condition'][]) =>
     nodes.filter(({ condition }) => conditions.includes(condition));
   const numbers = having('silent').map(({ node }) => node);
-  const outages = [...outagesOf(used), ...lostKeys(cluster), ...awaitedKeys(cluster)];
+  const damagedShards = shardsWithLostKeys(cluster);
+  const outages = [...outagesOf(used), ...lostKeys(damagedShards), ...awaitedKeys(cluster)];
   const reported = cluster.nodes.flatMap(({ report: one }) => one?.problems ?? []);
   const problemsWith = (ofNodes: readonly ReportedFinding[]): string[] => [
     ...having('starting', 'expired', 'not storing', 'cut off').map(({ why }) => why),
     ...ofNodes.map(findingSentence),
     // After the findings, which may have its cause.
-    ...having('behind').map(({ why }) => why),
+    ...having('damaged', 'behind').map(({ why }) => why),
     ...missingReplicas(used, cluster),
     ...lackOfNodes(cluster),
     ...unequalLogs(cluster),
@@ -114,6 +126,7 @@ function judgeCluster(cluster: ClusterReport): Health {
     mayFail,
     ...(replicasWanted && { replicasWanted }),
     ...(criticalZones.length > 0 && { criticalZones }),
+    ...(damagedShards.length > 0 && { damagedShards }),
     findings,
     caveats: clusterCaveats(cluster),
     devices: [],
@@ -161,10 +174,13 @@ function outagesOf(groups: readonly GroupHealth[]): string[] {
 }
 
 /** Only a leader's loss fails calls: a follower may merely be cut off from its sound peers. */
-function lostKeys({ nodes }: ClusterReport): string[] {
+function shardsWithLostKeys({ nodes }: ClusterReport): number[] {
   const replicas = nodes.flatMap(({ report }) => report?.groups ?? []);
   const leaders = replicas.filter(({ role, hasLostKeys }) => role === 'leader' && hasLostKeys);
-  const numbers = [...new Set(leaders.map(({ group }) => group))].sort((a, b) => a - b);
+  return [...new Set(leaders.map(({ group }) => group))].sort((a, b) => a - b);
+}
+
+function lostKeys(numbers: readonly number[]): string[] {
   if (numbers.length === 0) return [];
   const lost = `No replica can give some damaged keys of ${groupsName(numbers)}.`;
   return [`${lost} ${keysInEvents} Waiting does not help: see docs/run/RECOVERY.md.`];

@@ -103,6 +103,13 @@ function conditionOf(
     const why = `Node ${node} is cut off from the leader of ${groupsName(cutOff)}.`;
     return { condition: 'cut off', why };
   }
+  const damaged = report.groups.flatMap(({ group, hasLostKeys }) => (hasLostKeys ? group : []));
+  if (damaged.length > 0) {
+    return {
+      condition: 'damaged',
+      why: `Node ${node} has damaged keys in ${groupsName(damaged)}.`,
+    };
+  }
   if (behind.length > 0) {
     return { condition: 'behind', why: `Node ${node} has not caught up in ${groupsName(behind)}.` };
   }

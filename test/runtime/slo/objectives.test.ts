@@ -103,6 +103,15 @@ test('a process that stands still observes nothing meanwhile, and says so', asyn
   assert.is(Tally.of(answers[0]?.sums[0] ?? []).get(columns.busyMs), 5_000);
 });
 
+test('damaged keys miss the objective of durability, although no large value is lost', async () => {
+  const { monitor, durability, pass } = monitored({ host: new PlayedHost() });
+  Object.assign(durability, { damagedShards: 1 });
+  await pass(10);
+  const { durability_slo: own, active_alerts } = await sloOf(monitor);
+  assert.equal([own.lost_values, own.damaged_shards, own.met], [0, 1, false]);
+  assert.equal(active_alerts, ['SLO VIOLATION: damaged_shards (actual: 1, target: 0)']);
+});
+
 test('latency, lag, elections and durability are judged by their targets', async () => {
   const { monitor, calls, lags, durability, pass, call } = monitored({ host: new PlayedHost() });
   for (let n = 0; n < 100; n++) await call(kinds.read, n < 80 ? 4 : 60);

@@ -282,6 +282,18 @@ test('a replica that has the whole log shows the step of its restore, and no ent
   }
 });
 
+test('every node with lost keys is damaged, and only a loss at the leader is one of the shard', () => {
+  const lost = { replica: { hasLostKeys: true } };
+  const follower = { replica: { hasLostKeys: true, isRestoring: true } };
+  const judged = (changes: Changes) => {
+    const { nodes, verdict, damagedShards } = healthOf(3, changes);
+    return [nodes.map(({ condition }) => condition).join(), verdict, damagedShards];
+  };
+  assert.equal(judged({ 3: follower }), ['ok,ok,damaged', 'degraded', undefined]);
+  const all = judged({ 1: lost, 2: follower, 3: follower });
+  assert.equal(all, ['damaged,damaged,damaged', 'failed', [0, 1]]);
+});
+
 test('a deposed leader that still names itself is outvoted', () => {
   const stale = { replica: { role: 'leader', leader: 3, commit: 494, applied: 494 } } as const;
   const { leader, behind: lag } = healthOf(3, { 3: stale }).groups[1] ?? {};
@@ -323,19 +335,19 @@ test('work in progress says how far it is, and what it waits for', () => {
     [healthOf(3, { 3: starting }), 'Node 3 catches up in shard 1: 0 of 500 entries.'],
     [
       healthOf(3, { 3: { state: 'DRAINING' } }),
-      'Node 3 leaves: 0 of 2 shards; waits for a further node to take its replicas.',
+      'Node 3 leaves: 0 of 1 shards; waits for a further node to take its replicas.',
     ],
     [
       healthOf(4, { 3: { state: 'DRAINING' } }, [1, 2, 3, 4], [1, 2, 3, 4]),
-      'Node 3 leaves: 0 of 2 shards.',
+      'Node 3 leaves: 0 of 1 shards.',
     ],
     [
       healthOf(4, { 3: { state: 'LOST', groups: [] } }, [1, 2, 3], [1, 2]),
-      'The replicas of lost node 3 move: 0 of 2 shards.',
+      'The replicas of lost node 3 move: 0 of 1 shards.',
     ],
     [
       healthOf(3, { 1: draining, 2: full, 3: null }),
-      'Node 1 hands over its leadership: 0 of 2 shards; waits for a replica of shard 1 that has caught up.',
+      'Node 1 hands over its leadership: 0 of 1 shards; waits for a replica of shard 1 that has caught up.',
     ],
     [
       healthOf(3, { 1: { split } }),
@@ -368,7 +380,7 @@ test('a judge with an old directory takes no replica that was given up for a new
     const changes = { 1: old, 2: { directory }, 5: leaver };
     const { verdict, activities } = healthOf(5, changes, before, after);
     const sentences = activities.map(({ sentence }) => sentence);
-    assert.equal([verdict, sentences], ['healthy', ['Node 5 leaves: 2 of 2 shards.']]);
+    assert.equal([verdict, sentences], ['healthy', ['Node 5 leaves: 1 of 1 shards.']]);
   }
 });
 

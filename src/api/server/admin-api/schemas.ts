@@ -107,6 +107,7 @@ const node = object({
     'expired',
     'not storing',
     'cut off',
+    'damaged',
     'behind',
     'draining',
   ),

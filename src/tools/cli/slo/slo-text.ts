@@ -71,7 +71,7 @@ function objectiveRows(report: SloReport): string[][] {
     }),
     row(
       'durability',
-      `${plural(durability.replicas, 'replica')}, ${durability.lost_values} lost`,
+      `${plural(durability.replicas, 'replica')}, ${durability.damaged_shards > 0 ? 'keys' : durability.lost_values} lost`,
       `${plural(durability.min_replicas, 'replica')}, 0 lost`,
       durability.met,
     ),

@@ -15,6 +15,7 @@ import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { discardKeys, versionFloorKey } from '../../../../src/storage/state/index.js';
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
+import { durabilityOf } from '../../../../src/store/health/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
 import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
@@ -118,6 +119,9 @@ for (const replicas of [1, 3] as const) {
         damaged.health().sentence,
         /^No replica can give some damaged keys of shard 1\./,
       );
+      const isDamaged = () => damaged.health().nodes.every((one) => one.condition === 'damaged');
+      await until('every node is called damaged', isDamaged);
+      assert.equal(durabilityOf(damaged.health()).damagedShards, 1);
       await damaged.put(bytes('meanwhile'), bytes('written'));
       await damaged.close();
 
