@@ -296,7 +296,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
       uses: [fileSystems, mounts],
     },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
-    single('console', 240, ['tools/console/browser.js'], heavy, { needs: [needs.chromium] }),
+    single('console', 480, ['tools/console/browser.js'], heavy, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),
     single('kubernetes', 360, ['deploy/kubernetes.js'], uvuHeavy, {
       needs: [needs.kubernetes, needs.sandboxes, needs.namespaces, needs.history, etcd, openssl],

@@ -2,6 +2,7 @@
  * database: the public classes (Themis, sublevel, transaction, watch) and the ways to open them.
  * Invariants: they use a store through PublicStore only, whichever form it has.
  */
+export { applicationView } from './application-view.js';
 export { attach } from './attach.js';
 export type { Unattached } from './attached-store.js';
 export { type CommitKeyPart, checkBounds } from './commit-parts.js';

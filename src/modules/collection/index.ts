@@ -7,7 +7,7 @@ export { openCollection } from './collection.js';
 export { readDefinitions, unfinishedPasses } from './definition.js';
 export { fieldValues, mapElements, mapField } from './field-paths.js';
 export { findCollections, placeOf, prefixOfApplication, recordJson } from './inspect.js';
-export { checkStorable, keyText } from './layout.js';
+export { checkStorable, keyParts, keyText } from './layout.js';
 export { listCollections } from './listing.js';
 export { Themis, typed } from './method.js';
 export type {

@@ -43,9 +43,13 @@ import {
 import { readOptions } from './queries.js';
 import {
   type GivenBounds,
+  higher,
+  lower,
   recordsPerStep,
   type Sorting,
+  type StoredSpan,
   sortingBy,
+  spanAfter,
   spanOfBounds,
 } from './ranges.js';
 import { RecordShape, withDefaults } from './record-shape.js';
@@ -58,12 +62,16 @@ export interface UntypedRecord {
   readonly record: Fields | null;
   readonly version: string;
   readonly expiresMs: number | undefined;
+  /** The stored key by which the scan is sorted: that of the record, or of its index entry. */
+  readonly position: Buffer;
 }
 
 export interface UntypedQuery extends GivenBounds {
   /** Null for the order of the key. */
   readonly index: string | null;
   readonly reverse?: boolean;
+  /** Continues an earlier scan after the record with this `position`. */
+  readonly after?: Buffer | undefined;
 }
 
 /** The definition in the first line of an export. */
@@ -72,6 +80,8 @@ export interface ExportedDefinition {
   readonly indexes?: object;
   readonly shape?: StoredShape | undefined;
 }
+
+type PositionedEntry = readonly [...ScannedEntry, position?: Buffer];
 
 export class UntypedCollection {
   readonly name: string;
@@ -199,7 +209,7 @@ export class UntypedCollection {
   async *scan(query: UntypedQuery): AsyncGenerator<UntypedRecord> {
     const layout = this.#layout;
     const index = this.#index(query.index);
-    const span = spanOfBounds(sortingBy(layout, index), query);
+    const span = restOfSpan(spanOfBounds(sortingBy(layout, index), query), query);
     await using snapshot = this.#db.snapshot({ [needsNoHistory]: true });
     const options = readOptions({ snapshot, signal: this.#signal });
     const current = definitionIn(layout, await this.#db.get(layout.definitionKey, options));
@@ -211,13 +221,14 @@ export class UntypedCollection {
     }
     const range = { ...options, ...span, reverse: query.reverse, expiries: true };
     for await (const page of pagesOf(this.#db.iterator(range), recordsPerStep)) {
-      const records: readonly ScannedEntry[] = index ? await this.#joined(page, options) : page;
-      for (const [key, value, expiresMs] of records) {
+      const records: readonly PositionedEntry[] = index ? await this.#joined(page, options) : page;
+      for (const [key, value, expiresMs, position = key] of records) {
         yield {
           key,
           record: decodedRecord(value, key),
           version: versionOfRecord(value),
           expiresMs,
+          position,
         };
       }
     }
@@ -232,14 +243,14 @@ export class UntypedCollection {
   async #joined(
     page: readonly ScannedEntry[],
     options: ReturnType<typeof readOptions>,
-  ): Promise<ScannedEntry[]> {
+  ): Promise<PositionedEntry[]> {
     const entries = page.filter(([, pointer]) => isPointer(pointer));
     const keys = entries.map(([, pointer]) => this.#layout.keyAt(pointer));
     const values = await this.#db.getMany(keys, options);
-    return entries.flatMap(([, pointer, expiresMs], at): ScannedEntry[] => {
+    return entries.flatMap(([position, pointer, expiresMs], at): PositionedEntry[] => {
       const value = values[at];
       return this.#layout.hasStampOf(pointer, value)
-        ? [[keys[at] as Buffer, value, expiresMs]]
+        ? [[keys[at] as Buffer, value, expiresMs, position]]
         : [];
     });
   }
@@ -338,6 +349,13 @@ export class UntypedCollection {
     const names = ready.map((one) => one.name).join(', ') || 'none';
     throw invalid(`${this.name} has no index ${name} that is ready; it has ${names}.`);
   }
+}
+
+/** A position outside the span does not widen it. */
+function restOfSpan(span: StoredSpan, { after, reverse }: UntypedQuery): StoredSpan {
+  if (after === undefined) return span;
+  if (reverse) return { ...span, lt: lower(span.lt, after) };
+  return { ...span, gte: higher(span.gte, spanAfter(span, after).gte) };
 }
 
 /**

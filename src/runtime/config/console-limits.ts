@@ -16,7 +16,11 @@ export const consoleCallsMax = 64;
 export const consoleClientMs = 10_000;
 /** Browsers signed in, plans not yet confirmed, and actions listed; the oldest one is dropped. */
 export const consoleRecordsMax = 16;
-/** Keys in a page of the key browser, and bytes shown of a value in the list and on its own. */
+/** Keys or records in a page, and bytes shown of a value in the list and on its own. */
 export const consoleKeysListed = 50;
 export const consolePreviewBytes = 120;
 export const consoleValueBytes = 16 * KiB;
+/** Rows of a list without pages: jobs, queues, sublevels, and the fields of a record. */
+export const consoleRowsMax = 200;
+/** Fields of records that get a column. */
+export const consoleColumnsMax = 12;

@@ -1,5 +1,6 @@
 /** The data that the console's server and its page exchange. Types only: the page imports it. */
 
+import type { JobInfo, QueueStats } from '../../modules/queue/index.js';
 import type { LeaseStatus } from '../../protocols/leases/index.js';
 import type { SagaStatus } from '../../protocols/saga/index.js';
 import type { TransactionStatus } from '../../protocols/transaction/index.js';
@@ -30,6 +31,12 @@ export interface ConsoleViews {
   readonly archive: { readonly status: ArchiveStatus | null };
   readonly keys: KeyPage;
   readonly key: KeyDetail;
+  readonly contents: Contents;
+  readonly records: RecordTable;
+  readonly record: RecordDetail;
+  readonly queues: CutList<QueueRow>;
+  readonly queueJobs: CutList<JobInfo>;
+  readonly queueJob: QueueJobDetail;
   readonly jobs: readonly ConsoleJob[];
 }
 
@@ -39,6 +46,10 @@ export interface ConsoleAbout {
   readonly version: string;
   /** Whether nodes are processes that an operator can act on. */
   readonly isCluster: boolean;
+  /** The console has opened the store itself, so no program can. */
+  readonly holdsLock: boolean;
+  /** The outermost sublevels that a confined certificate may read; null for any other. */
+  readonly confinedTo: readonly SublevelRow[] | null;
 }
 
 export interface ConsoleFailure {
@@ -47,7 +58,84 @@ export interface ConsoleFailure {
 }
 
 /** Inputs and results may be large, and are left out. */
-export type SagaRow = Omit<SagaStatus, 'input' | 'results'>;
+export interface SagaRow extends Omit<SagaStatus, 'input' | 'results'> {
+  /** Empty unless the certificate is confined: else the id has the application's prefix. */
+  readonly application: string;
+}
+
+/** The first rows of a list. */
+export interface CutList<Row> {
+  readonly rows: readonly Row[];
+  readonly hasMore: boolean;
+}
+
+export interface SublevelRow {
+  /** As the option `sublevel`, such as `shop/eu`. Empty if that option cannot name it. */
+  readonly application: string;
+  /** The beginning of its keys in the whole store. */
+  readonly prefix: string;
+}
+
+/** The collections and sublevels of the store, or of an application. */
+export interface Contents {
+  readonly collections: readonly CollectionRow[];
+  readonly sublevels: CutList<SublevelRow>;
+}
+
+export interface CollectionRow {
+  readonly name: string;
+  readonly key: readonly string[];
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly fields: readonly string[];
+    readonly unique?: boolean | undefined;
+    readonly state: string;
+  }[];
+  /** Migrations, builds and drops, in words. */
+  readonly unfinished: readonly string[];
+}
+
+export interface RecordRow {
+  /** As `themis collection get` takes it: `["ada",7]`. */
+  readonly key: string;
+  /** The key for people. */
+  readonly label: string;
+  /** One for each column, null where the record lacks the field. Null if it cannot be decoded. */
+  readonly cells: readonly (string | null)[] | null;
+  /** The next page begins `after` this. */
+  readonly position: string;
+}
+
+export interface RecordTable extends CutList<RecordRow> {
+  readonly keyFields: readonly string[];
+  readonly columns: readonly string[];
+}
+
+export interface CutText {
+  readonly text: string;
+  readonly isCut: boolean;
+}
+
+export interface RecordField extends CutText {
+  readonly name: string;
+  readonly type: string;
+}
+
+export interface RecordDetail {
+  readonly fields: CutList<RecordField>;
+  readonly version: string;
+  readonly expiresMs: number | null;
+}
+
+export interface QueueRow extends QueueStats {
+  readonly name: string;
+}
+
+/** Both exist if the id was added again after its failure. */
+export interface QueueJobDetail {
+  readonly job: (JobInfo & { readonly data: CutText }) | null;
+  readonly failed: (JobInfo & { readonly data: CutText; readonly stack: CutText }) | null;
+}
 
 export interface KeyRow {
   readonly key: string;
@@ -56,14 +144,9 @@ export interface KeyRow {
   readonly preview: string | null;
 }
 
-export interface KeyPage {
-  readonly rows: readonly KeyRow[];
-  readonly hasMore: boolean;
-}
+export type KeyPage = CutList<KeyRow>;
 
-export interface KeyDetail extends ValueStat {
-  readonly text: string;
-  readonly isCut: boolean;
+export interface KeyDetail extends ValueStat, CutText {
   /** Both are null for a large value: reading its entry would read all of it. */
   readonly version: number | null;
   readonly expiresMs: number | null;
@@ -78,9 +161,18 @@ export type ShardAction =
   | { readonly kind: 'move'; readonly shard: number; readonly from: number; readonly to: number }
   | { readonly kind: 'split'; readonly shard: number };
 
+export type RetryAction = {
+  readonly kind: 'retry';
+  readonly queue: string;
+  readonly id: string;
+  readonly application?: string;
+};
+
 export type StoreAction =
   | { readonly kind: 'repair' | 'scrub' }
-  | { readonly kind: 'resolve' | 'resume'; readonly id: string }
+  | { readonly kind: 'resolve'; readonly id: string }
+  | { readonly kind: 'resume'; readonly id: string; readonly application?: string }
+  | RetryAction
   | { readonly kind: 'backup'; readonly folder: string };
 
 export type ConsoleAction = NodeAction | ShardAction | StoreAction;

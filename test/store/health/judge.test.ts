@@ -282,7 +282,7 @@ test('a replica that has the whole log shows the step of its restore, and no ent
   }
 });
 
-test('every node with lost keys is damaged, and only a loss at the leader is one of the shard', () => {
+test('every node with lost keys is damaged, and a shard only if its leader is', () => {
   const lost = { replica: { hasLostKeys: true } };
   const follower = { replica: { hasLostKeys: true, isRestoring: true } };
   const judged = (changes: Changes) => {

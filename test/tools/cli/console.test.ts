@@ -17,7 +17,7 @@ import { finished, startCli } from './spawn-cli.js';
 
 const small = { segmentBytes: 8 * 2 ** 20, computeThreads: 1 };
 const views = ['events', 'usage', 'traffic', 'objectives', 'capacity', 'archive'] as const;
-const viewsOfData = ['transactions', 'sagas', 'leases', 'keys'] as const;
+const viewsOfData = ['transactions', 'sagas', 'leases', 'keys', 'contents', 'queues'] as const;
 
 async function onConsole(words: string[], work: (page: PageClient) => Promise<void>) {
   // Kubernetes sets this variable for a service named themis.
@@ -77,7 +77,7 @@ test('it acts on a cluster, and shows it while a majority is down', () => {
       for (const name of [...views, ...viewsOfData]) await page.view(name);
       await done(page, { kind: 'split', shard: 1 });
       await until(({ sentence }) => sentence.startsWith('Healthy: 3 nodes, 3 shards'));
-      await done(page, { kind: 'drain', node: 1 });
+      assert.match(await done(page, { kind: 'drain', node: 1 }), /^Node 1 leads nothing any more/);
       await until((health) => health.nodes[0]?.condition === 'draining');
       // The console was given this node alone.
       await nodes[0]?.stop();

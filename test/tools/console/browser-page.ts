@@ -24,6 +24,7 @@ export function startChromium(): Promise<Browser> {
       '--no-proxy-server',
       '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
       '--disable-gpu',
+      '--disable-quic',
       // Chromium has no sandbox for root.
       ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
     ],
@@ -68,7 +69,11 @@ export class BrowserPage {
   async until(expression: string): Promise<void> {
     // Not waitForFunction: the security policy forbids it to compile the expression.
     for (let tries = 0; !(await this.page.evaluate(expression)); tries++) {
-      assert.ok(tries < 600, `never true: ${expression}`);
+      if (tries === 600) {
+        assert.unreachable(
+          `never true: ${expression}\n${await this.page.evaluate('document.body.innerText')}`,
+        );
+      }
       await new Promise((resolve) => setTimeout(resolve, 200));
     }
   }
@@ -84,8 +89,24 @@ export class BrowserPage {
     await this.until(`document.querySelector('.view') && !document.querySelector('.loading')`);
   }
 
+  /** Fills fields of the view's form, and submits it. */
+  async search(fields: Readonly<Record<string, string>>): Promise<void> {
+    await this.until(`!!document.querySelector('form')`);
+    for (const [name, value] of Object.entries(fields)) {
+      await this.page.evaluate(`void (document.forms[0].${name}.value = ${JSON.stringify(value)})`);
+    }
+    await this.page.click('form button');
+  }
+
+  async reload(): Promise<void> {
+    await this.page.reload();
+    await this.page.evaluate(axe.source);
+  }
+
   /** Presses Tab until the control of this name has the focus, and then Enter. */
   async press(name: string): Promise<void> {
+    const names = `[...document.querySelectorAll('a, button')].map((one) => one.ariaLabel ?? one.textContent)`;
+    await this.until(`${names}.includes(${JSON.stringify(name)})`);
     const focused = 'document.activeElement.ariaLabel ?? document.activeElement.textContent';
     for (let tabs = 0; (await this.page.evaluate(focused)) !== name; tabs++) {
       assert.ok(tabs < 150, `the keyboard does not reach ${name}`);

@@ -1,19 +1,21 @@
 /**
- * npm run test:console [-- folder for screenshots]: every view in Chromium, in both themes and at
- * the width of a phone, on a demo cluster that loses its nodes and on a store that loses a device.
+ * npm run test:console [-- folder for screenshots [part]]: every view in Chromium, in both themes
+ * and at the width of a phone. `parts` has the stores and what happens to them.
  */
 import type { ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, rmSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as assert from 'uvu/assert';
 import { connect, open, type Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { startCli } from '../cli/spawn-cli.js';
+import { finished, startCli } from '../cli/spawn-cli.js';
 import { BrowserPage, looks, startChromium } from './browser-page.js';
 import { parkSaga } from './parked-saga.js';
+import { stockShop } from './shop.js';
 
 const markup = '<img src=x onerror=alert(1)>';
 const storeViews = [
@@ -25,9 +27,19 @@ const storeViews = [
   'Storage',
   'Archive',
 ];
-const clusterViews = [...storeViews, 'Nodes', 'Shards', 'Transactions', 'Sagas', 'Leases', 'Keys'];
+const clusterViews = [
+  ...storeViews,
+  'Nodes',
+  'Shards',
+  'Transactions',
+  'Sagas',
+  'Leases',
+  'Keys',
+  'Collections',
+  'Queues',
+];
 const allLooks = Object.keys(looks) as (keyof typeof looks)[];
-const screenshots = process.argv[2];
+const [screenshots, onlyPart] = process.argv.slice(2);
 const root = temporaryFolder();
 const children: ChildProcess[] = [];
 
@@ -41,15 +53,19 @@ async function start(words: readonly string[]) {
   return JSON.parse(must(line, `themis ${words[0]} has started`));
 }
 
+async function inEachLook(tab: BrowserPage, name: string, inLooks = allLooks): Promise<void> {
+  for (const look of inLooks) {
+    await tab.look(look);
+    await tab.check(`${name}-${look}`);
+  }
+  await tab.look('light');
+}
+
 async function tour(tab: BrowserPage, state: string, views: string[], inLooks = allLooks) {
   for (const view of views) {
     await tab.visit(view);
-    for (const look of inLooks) {
-      await tab.look(look);
-      await tab.check(`${state}-${view.toLowerCase()}-${look}`);
-    }
+    await inEachLook(tab, `${state}-${view.toLowerCase()}`, inLooks);
   }
-  await tab.look('light');
 }
 
 async function addData(store: Themis): Promise<() => void> {
@@ -60,13 +76,15 @@ async function addData(store: Themis): Promise<() => void> {
 }
 
 /** By keyboard alone. */
-async function act(tab: BrowserPage, button: string, verb: string): Promise<void> {
+async function act(tab: BrowserPage, button: string, verb: string, outcome = ''): Promise<void> {
   await tab.press(button);
   await tab.untilText('What will happen', 'dialog');
   await tab.check(`plan-${verb.toLowerCase()}`);
   await tab.press(verb);
   await tab.untilText(`done ${verb}`, '.jobs');
+  await tab.untilText(outcome, '.jobs');
   await tab.page.click('.job button');
+  await tab.until(`!document.querySelector('.job')`);
 }
 
 async function onCluster(): Promise<string[]> {
@@ -102,7 +120,10 @@ async function onCluster(): Promise<string[]> {
   process.kill(demo.nodes[1].pid, 'SIGKILL');
   await tab.untilText('cannot be read or written');
   await tour(tab, 'failed', clusterViews.toReversed(), ['dark']);
+  await tab.untilText('on 1 of 3 nodes only');
   await tour(tab, 'failed', ['Overview'], ['light', 'phone']);
+  await tab.visit('Objectives');
+  await tab.untilText('SLO VIOLATION: min_replicas', '.alerts');
   await tab.visit('Keys');
   await tab.untilText('THEMIS_', '.notice');
   await tab.page.close();
@@ -135,6 +156,174 @@ async function onStore(): Promise<string[]> {
   return tab.problems;
 }
 
+/** Joined emoji, a non-joiner in Persian, and CR LF. */
+const note = `👩‍👩‍👧 می\u200cخواهم\r\n${markup}`;
+
+/** Finds and reads an order, and retries a job, in the application that the page is in. */
+async function browseShop(tab: BrowserPage, state: string, inLooks = allLooks): Promise<void> {
+  await tab.untilText('byCustomer (customer, placed)');
+  await inEachLook(tab, `${state}-collections`, inLooks);
+  await tab.press('orders');
+  await tab.untilText('2026-01-01T01:00:00.000Z', 'tbody');
+  await inEachLook(tab, `${state}-table`, ['light']);
+  await tab.press('Next');
+  await tab.untilText('51', 'tbody button');
+  await tab.search({ prefix: '250' });
+  await tab.untilText('250', 'tbody button');
+  await tab.search({ index: 'byCustomer', prefix: 'grace', gte: '["grace", "2026-01-11T00:00Z"]' });
+  await tab.untilText('241', 'tbody button');
+  await tab.press('250');
+  await tab.untilText(note, '.record');
+  await tab.reload();
+  await tab.untilText(note, '.record');
+  await tab.until(`document.forms[0]?.index.value === 'byCustomer'`);
+  await tab.untilText('241', 'tbody button');
+  await inEachLook(tab, `${state}-records`, inLooks);
+  await tab.search({ index: '', prefix: 'tea', gte: '' });
+  await tab.untilText('THEMIS_USAGE', '.notice');
+  await tab.page.evaluate('history.back()');
+  await tab.until(`document.forms[0].prefix.value === 'grace'`);
+
+  await tab.press('Queues');
+  await tab.untilText('mails', 'tbody');
+  await inEachLook(tab, `${state}-queues`, inLooks);
+  await tab.press('1 failed in mails');
+  await tab.press(markup);
+  await tab.untilText('Caused by: Error: the mailbox is full');
+  await inEachLook(tab, `${state}-failed-job`, inLooks);
+  await act(tab, `Retry ${markup}`, 'Retry');
+  await tab.untilText('There is no failed job.');
+  await tab.press('Waiting');
+  await tab.untilText(markup, 'tbody');
+}
+
+async function onShop(): Promise<string[]> {
+  await using store = await open(join(root, 'shop'), { shared: true });
+  await using shop = await open(store.location, { shared: true, sublevel: 'shop' });
+  const { mails } = await stockShop(shop, note, markup);
+  await shop.sublevel('carts').put('ada', 'tea');
+  const long = ['a', 'b', 'c'].map((end) => `user/${'0'.repeat(60)}${end}`);
+  for (const key of long) await store.put(key, note);
+  const { url } = await start(['console', '--dir', store.location]);
+  const tab = await BrowserPage.open(browser, url, screenshots);
+  await tab.visit('Collections');
+  await tab.press('shop');
+  await browseShop(tab, 'shop');
+  assert.is((await mails.get(markup))?.status, 'waiting');
+
+  await tab.visit('Keys');
+  await tab.search({ prefix: 'user/' });
+  await tab.reload();
+  await tab.untilText('user/', 'tbody button');
+  await tab.until(`document.forms[0].prefix.value === 'user/'`);
+  const buttons = `[...document.querySelectorAll('tbody button')]`;
+  await tab.until(`${buttons}.every((one) => one.scrollWidth <= one.clientWidth)`);
+  const key = must(long[1], 'a key');
+  await tab.press(key);
+  await tab.untilText(note, 'pre');
+  await inEachLook(tab, 'shop-keys');
+  await store.put(key, 'changed');
+  await tab.press(key);
+  await tab.untilText('changed', 'pre');
+  await store.del(key);
+  await tab.press(key);
+  await tab.untilText('This key has no value.');
+  await tab.until(`!document.querySelector('pre')`);
+  await tab.page.close();
+  return tab.problems;
+}
+
+async function onConfined(): Promise<string[]> {
+  const demo = await start(['demo', '--stay']);
+  const certificates = join(root, 'confined');
+  const issue = ['cert', 'issue', 'client', 'shop', '--sublevel', 'shop=read+write,blog=read'];
+  const words = [...issue, '--certs', demo.certificates, '--out', certificates];
+  const { exit, err } = await finished(startCli(words, { cwd: root }));
+  assert.is(exit, 0, err);
+  await using shop = await connect(demo.endpoints, { certificates, sublevel: 'shop' });
+  await using blog = await connect(demo.endpoints, {
+    certificates: demo.certificates,
+    sublevel: 'blog',
+  });
+  await stockShop(shop, note, markup);
+  await stockShop(blog, note, 'digest');
+  await shop.put('greeting', 'hello');
+  const removeCause = await parkSaga(shop, 'parcel-1');
+  const { url } = await start([
+    'console',
+    '--endpoints',
+    demo.endpoints.join(),
+    '--certs',
+    certificates,
+  ]);
+  const tab = await BrowserPage.open(browser, url, screenshots);
+  const refused = async (button: string, refusal: string): Promise<void> => {
+    await tab.press(button);
+    await tab.untilText(refusal, 'dialog');
+    await tab.page.keyboard.press('Escape');
+  };
+  await tour(tab, 'confined', ['Overview', 'Leases', 'Transactions', 'Keys'], ['light']);
+  await tab.search({ prefix: '!shop!g' });
+  await tab.untilText('!shop!greetinghello', 'tbody');
+  await tab.search({ prefix: 'user/' });
+  await tab.untilText('may read only keys that begin with');
+  await tour(tab, 'confined', ['Sagas'], ['light']);
+  removeCause();
+  await act(tab, 'Resume parcel-1', 'Resume');
+  await tab.page.evaluate(`location.hash = 'collections?application=shop'`);
+  await browseShop(tab, 'confined', ['light']);
+  await tab.visit('Queues');
+  await tab.page.evaluate(`location.hash = 'queues?application=blog&queue=mails'`);
+  await refused('Retry digest', 'the role write in blog');
+  await tab.visit('Archive');
+  await tab.search({ folder: join(root, 'copy') });
+  await tab.untilText('not confined to sublevels', 'dialog');
+  await tab.page.close();
+
+  const admin = await BrowserPage.open(browser, demo.console, screenshots);
+  await admin.visit('Nodes');
+  for (const node of [1, 2]) await act(admin, `Drain node ${node}`, 'Drain');
+  await act(admin, 'Drain node 3', 'Drain', 'Node 3 still leads');
+  await admin.untilText('4 of 4 shards');
+  await admin.page.close();
+  return [...tab.problems, ...admin.problems];
+}
+
+/** The same range of a table is damaged in all replicas, and no log has it any more. */
+async function onLostKeys(): Promise<string[]> {
+  const folder = join(root, 'lost');
+  const store = await open(folder, { replicas: 3, shards: 1, segmentBytes: 2 ** 20 });
+  for (let batch = 0; batch < 40; batch++) {
+    const keys = Array.from({ length: 500 }, (_, at) => `key-${batch * 500 + at}`);
+    await store.batch(
+      keys.map((key) => ({ type: 'put', key, value: randomBytes(100).toString('hex') })),
+    );
+  }
+  await store.compactRange('a', 'z');
+  await store.takeSnapshot();
+  await store.close();
+  for (const file of globSync(`${folder}/*/log/*.old`)) rmSync(file);
+  for (const file of globSync(`${folder}/*/shards/group-1/state/*.ldb`)) {
+    const bytes = readFileSync(file);
+    if (bytes.length > 500_000) writeFileSync(file, bytes.fill(7, 0, 400_000));
+  }
+  const { url } = await start(['console', '--dir', folder]);
+  const tab = await BrowserPage.open(browser, url, screenshots);
+  await tab.untilText('no program can open it', '.health');
+  await tab.visit('Keys');
+  await tab.visit('Overview');
+  await tab.until(`document.querySelectorAll('.node.bad').length === 3`);
+  await tab.check('lost-overview');
+  await tab.visit('Objectives');
+  await tab.untilText('keys of 1 shard lost');
+  await tab.untilText('damaged_shards', '.alerts');
+  await inEachLook(tab, 'lost-objectives');
+  await tab.page.close();
+  return tab.problems;
+}
+
+const parts = { onShop, onConfined, onLostKeys, onCluster, onStore };
+
 async function stopChildren(): Promise<void> {
   const running = children.splice(0).filter((child) => child.kill('SIGINT'));
   await Promise.all(running.map((child) => once(child, 'exit')));
@@ -143,7 +332,10 @@ async function stopChildren(): Promise<void> {
 if (screenshots !== undefined) mkdirSync(screenshots, { recursive: true });
 const browser = await startChromium();
 try {
-  const problems = [...(await onCluster().finally(stopChildren)), ...(await onStore())];
+  const problems: string[] = [];
+  for (const [name, run] of Object.entries(parts)) {
+    if ((onlyPart ?? name) === name) problems.push(...(await run().finally(stopChildren)));
+  }
   console.log(problems.length === 0 ? 'No problems.' : problems.join('\n'));
   process.exitCode = problems.length === 0 ? 0 : 1;
 } finally {

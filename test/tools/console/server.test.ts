@@ -4,17 +4,21 @@ import { execFileSync } from 'node:child_process';
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/api/database/index.js';
+import { applicationView, type Themis } from '../../../src/api/database/index.js';
 import { type Role, roles } from '../../../src/network/security/index.js';
 import { listingOf, type TransactionStatus } from '../../../src/protocols/transaction/index.js';
 import { must, ThemisError } from '../../../src/runtime/base/index.js';
 import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
 import type { GroupHealth, Health, NodeHealth } from '../../../src/store/contract/index.js';
+import { partsOfWord } from '../../../src/tools/cli/collection/records.js';
 import { type ConsoleTarget, serveConsole } from '../../../src/tools/console/index.js';
 import type { ConsoleAction } from '../../../src/tools/console/model.js';
 import { clusterForecast } from '../../../src/tools/console/server/cluster-forecasts.js';
 import { Machine } from '../cli/in-process.js';
 import { PageClient, type Sent } from './page-client.js';
+import { stockShop } from './shop.js';
+
+type Shop = Awaited<ReturnType<typeof stockShop>>;
 
 interface Served {
   readonly page: PageClient;
@@ -83,9 +87,13 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
     const target: ConsoleTarget = {
       location: 'n1:1',
       flags: ['--endpoints', 'n1:1'],
+      holdsLock: false,
       cluster: {
-        roles: async () => held,
-        change: async (action) => void changes.push(action),
+        rights: async () => ({ roles: held, confinement: null }),
+        async change(action) {
+          changes.push(action);
+          return null;
+        },
         async rehearseFence(node) {
           if (node === 3) throw new ThemisError('THEMIS_FENCE_REFUSED', 'It has the only copy.');
         },
@@ -98,6 +106,7 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
     const running = await serveConsole({
       ...deps,
       target,
+      partsOfWord,
       port: 0,
       signedIn: (url) => urls.push(url),
     });
@@ -168,6 +177,11 @@ const requests: readonly (readonly [string, Sent, number, string?])[] = [
   ['/api/run?plan=unknown', {}, ...absent],
   ['/api/constructor', {}, ...absent],
   ['/api/key?key=none', {}, ...absent],
+  ['/api/records?collection=none', {}, ...absent],
+  ['/api/contents?application=a!b', {}, ...invalid],
+  ['/api/queueJob?queue=mails&id=none', {}, ...absent],
+  ['/api/queueJobs?queue=mails&status=lost', {}, 400, 'THEMIS_CONFIG_INVALID'],
+  ['/api/plan', { body: { kind: 'retry', queue: 'mails', id: 'a', application: 7 } }, ...invalid],
   ['/..%2f..%2fpackage.json', {}, ...absent],
 ];
 
@@ -241,7 +255,7 @@ test('only the beginning of a long value is sent', () => {
     const { rows } = await page.view('keys');
     assert.equal(rows, [
       { key: 'large', bytes: 300_000, preview: null },
-      { key: 'long', bytes: 30_000, preview: '€'.repeat(40) },
+      { key: 'long', bytes: 30_000, preview: `${'€'.repeat(40)}…` },
     ]);
     for (const { key } of rows) {
       const { text, isCut } = await page.view('key', { key });
@@ -249,6 +263,139 @@ test('only the beginning of a long value is sent', () => {
     }
   });
 });
+
+test('ordinary text stays text, and controls are escaped', () => {
+  return served(async ({ page, store }) => {
+    const kept = ['👩‍👩‍👧', 'می\u200cخواهم', 'a\r\nb\tc', '🏴\u{e0067}\u{e0062}\u{e007f}'];
+    const escaped = { 'a\rb': 'a\\x0db', '\u202eab': '\\xe2\\x80\\xaeab', '\u001b': '\\x1b' };
+    for (const [value, text] of [...kept.map((one) => [one, one]), ...Object.entries(escaped)]) {
+      await store.put('key', `${value}`);
+      assert.is((await page.view('key', { key: 'key' })).text, text);
+    }
+  });
+});
+
+/** The keys of all pages of a search, as the page labels them. */
+async function foundOrders(page: PageClient, search: Record<string, string>): Promise<number[]> {
+  const ids: number[] = [];
+  for (let after = ''; ;) {
+    const { rows, hasMore } = await page.view('records', {
+      collection: 'orders',
+      ...search,
+      after,
+    });
+    ids.push(...rows.map(({ label }) => Number(label)));
+    if (!hasMore) return ids;
+    after = must(rows.at(-1), 'a full page').position;
+  }
+}
+
+for (const application of ['', 'shop/eu']) {
+  const stocked = (work: (page: PageClient, shop: Shop) => Promise<void>) =>
+    served(async ({ page, store }) => {
+      await using own = application === '' ? null : await applicationView(store, application);
+      await (own ?? store).put('!carts!ada', 'tea');
+      await (own ?? store).put('!a/b!key', '');
+      await work(page, await stockShop(own ?? store, 'x'.repeat(20_000), '-1'));
+    });
+
+  test(`the pages of a search in "${application}" have each of its records once`, () => {
+    return stocked(async (page) => {
+      const all = Array.from({ length: 500 }, (_, at) => at + 1);
+      const [ada = [], grace = [], linus = []] = [0, 1, 2].map((n) =>
+        all.filter((id) => id % 3 === n),
+      );
+      const index = 'byCustomer';
+      const searches: [Record<string, string>, number[]][] = [
+        [{}, all],
+        [{ reverse: 'true' }, all.toReversed()],
+        [{ prefix: '250' }, [250]],
+        [{ prefix: '501' }, []],
+        [{ gte: '90', lt: '200' }, all.slice(89, 199)],
+        [{ index }, [...ada, ...grace, ...linus]],
+        [{ index, prefix: 'grace', reverse: 'true' }, grace.toReversed()],
+        [{ index, startsWith: 'li' }, linus],
+        [{ index, prefix: 'ada', lt: '["ada", "2026-01-01T07:00:00Z"]' }, [3, 6]],
+      ];
+      for (const [search, ids] of searches) {
+        assert.equal(
+          await foundOrders(page, { application, ...search }),
+          ids,
+          JSON.stringify(search),
+        );
+      }
+      for (const [reverse, after] of [
+        ['', 'AA'],
+        ['true', '_w'],
+      ] as const) {
+        const query = { application, collection: 'orders', prefix: '7', reverse, after };
+        assert.equal(
+          (await page.view('records', query)).rows.map(({ key }) => key),
+          ['[7]'],
+        );
+      }
+    });
+  });
+
+  test(`a record in "${application}" is shown with its fields, until it is deleted`, () => {
+    return stocked(async (page, { orders }) => {
+      const { collections, sublevels } = await page.view('contents', { application });
+      assert.equal(
+        collections.map(({ name, key }) => [name, key]),
+        [['orders', ['id']]],
+      );
+      const [path, prefix] = application === '' ? ['', ''] : ['shop/eu/', '!shop!!eu!'];
+      assert.equal(sublevels.rows, [
+        { application: '', prefix: `${prefix}!a/b!` },
+        { application: `${path}carts`, prefix: `${prefix}!carts!` },
+      ]);
+      const query = { application, collection: 'orders', key: '[250]' };
+      const { columns, rows } = await page.view('records', { ...query, gte: '249', lt: '251' });
+      assert.equal(columns, ['customer', 'product', 'placed', 'note', 'lines']);
+      assert.equal(rows[0]?.cells, ['ada', 'mug', '2026-01-11T09:00:00.000Z', null, null]);
+      assert.is(rows[1]?.cells?.[3], `${'x'.repeat(120)}…`);
+      const { fields } = await page.view('record', query);
+      assert.equal(
+        fields.rows.map(({ name, type, isCut }) => `${name} ${type}${isCut ? ' cut' : ''}`),
+        [
+          'id number',
+          'customer string',
+          'product string',
+          'placed date',
+          'note string cut',
+          'lines array',
+        ],
+      );
+      await orders.del([250]);
+      assert.is((await page.send(`/api/record?${new URLSearchParams(query)}`)).status, 404);
+    });
+  });
+
+  test(`a failed job in "${application}" is shown with its causes, and retried once`, () => {
+    return stocked(async (page, { mails }) => {
+      const job = { application, queue: 'mails', id: '-1' };
+      const [counts] = (await page.view('queues', { application })).rows;
+      assert.equal([counts?.name, counts?.failed, counts?.waiting], ['mails', 1, 0]);
+      const { rows } = await page.view('queueJobs', { ...job, status: 'failed' });
+      assert.equal(
+        rows.map(({ id, error }) => [id, error]),
+        [['-1', 'Error: No mail for -1']],
+      );
+      const { failed } = await page.view('queueJob', job);
+      assert.equal(JSON.parse(`${failed?.data.text}`), { to: 'ada@example.org' });
+      assert.match(`${failed?.stack.text}`, 'Caused by: Error: the mailbox is full');
+      const action = { kind: 'retry', ...job } as const;
+      await mails.add({ to: 'other' }, { id: '-1' });
+      assert.match(`${(await page.plan(action)).refusal}`, 'Another job has this id');
+      await mails.remove('-1');
+      const flags = `${application && '--sublevel shop/eu '}--endpoints n1:1`;
+      assert.is((await page.plan(action)).command, `themis queue retry mails ${flags} -- -1`);
+      assert.is((await page.perform(action)).state, 'done');
+      assert.equal((await mails.get('-1'))?.data, { to: 'ada@example.org' });
+      assert.is((await page.plan(action)).refusal, 'No failed job has this id.');
+    });
+  });
+}
 
 const forecasts: readonly (readonly [ConsoleAction, silent: number[], RegExp])[] = [
   [{ kind: 'drain', node: 1 }, [], /^runs .*leaders of shard 1\./],
@@ -264,7 +411,11 @@ const forecasts: readonly (readonly [ConsoleAction, silent: number[], RegExp])[]
   [{ kind: 'fence', node: 4 }, [4], /^runs (?!.*(still answers|failure stops))/],
   [{ kind: 'fence', node: 3 }, [], /^refused It has the only copy/],
   [{ kind: 'move', shard: 1, from: 1, to: 4 }, [], /^runs .*another one takes over\.$/],
-  [{ kind: 'move', shard: 1, from: 2, to: 4 }, [], /^runs .*Nodes 1 and 4 are both in zone a/],
+  [
+    { kind: 'move', shard: 1, from: 2, to: 4 },
+    [],
+    /^runs .*both in zone a.*undone.*nodes 2, 3 and 4/,
+  ],
   [{ kind: 'move', shard: 1, from: 1, to: 2 }, [], /^refused Node 2 has a replica/],
   [{ kind: 'move', shard: 1, from: 1, to: 4 }, [4], /^refused Node 4 takes no replicas/],
   [{ kind: 'split', shard: 1 }, [], /^runs Half of the 64 slots.*undone/],
@@ -272,6 +423,7 @@ const forecasts: readonly (readonly [ConsoleAction, silent: number[], RegExp])[]
   [{ kind: 'backup', folder: '/work/new' }, [], /^runs (?!.*not empty)/],
   [{ kind: 'backup', folder: '/work' }, [], /^runs .*not empty/],
   [{ kind: 'backup', folder: '/work/file' }, [], /^refused This is no folder/],
+  [{ kind: 'backup', folder: '/work/file/new' }, [], /^refused A part of this path is a file/],
   [{ kind: 'backup', folder: '/work/new' }, [1, 2], /^refused Not every shard can be read/],
   [{ kind: 'resume', id: 'none' }, [], /^refused This saga is not parked/],
   [{ kind: 'resolve', id: '1-1-1' }, [], /^refused This transaction has ended/],

@@ -51,7 +51,7 @@ async function splitWarning(context: CommandContext): Promise<string> {
   }
 }
 
-async function drain(context: CommandContext, node: number): Promise<Answer> {
+export async function drain(context: CommandContext, node: number): Promise<Answer> {
   await drainNode(context, node);
   const { report } = await readReport(context).catch((error: unknown) => {
     if (!isThemisError(error, 'THEMIS_ABORTED')) throw error;

@@ -2,11 +2,12 @@
 
 import { observeCluster } from '../../../api/client/index.js';
 import type { Themis } from '../../../api/database/index.js';
-import { CertificateFolder, type Role, roles } from '../../../network/security/index.js';
+import { CertificateFolder, Confinement, roles } from '../../../network/security/index.js';
 import { harmless, isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
-import { changeCluster, drainNode, fenceNode } from '../cluster/change-requests.js';
+import { drain } from '../cluster/change.js';
+import { changeCluster, fenceNode } from '../cluster/change-requests.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
@@ -68,6 +69,7 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
     await use({
       location: endpoints,
       flags: ['--endpoints', endpoints, ...security],
+      holdsLock: false,
       cluster: controlOf(() => ({
         ...context,
         settings: context.settings.with('endpoints', addresses.join(',')),
@@ -89,28 +91,31 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
 
 function controlOf(context: () => CommandContext): ClusterControl {
   return {
-    roles: () => rolesOf(context()),
+    rights: () => rightsOf(context()),
     async change(action) {
-      if ('shard' in action) return changeCluster(context(), action);
-      const { kind, node } = action;
-      if (kind === 'drain') return drainNode(context(), node);
-      if (kind === 'fence') return void (await fenceNode(context(), node, false));
-      return changeCluster(context(), { kind: kind === 'leave' ? 'remove' : 'keep', node });
+      const own = context();
+      if (action.kind === 'drain') return (await drain(own, action.node)).text;
+      if ('shard' in action) await changeCluster(own, action);
+      else if (action.kind === 'fence') await fenceNode(own, action.node, false);
+      else
+        await changeCluster(own, { ...action, kind: action.kind === 'leave' ? 'remove' : 'keep' });
+      return null;
     },
     rehearseFence: async (node) => void (await fenceNode(context(), node, true)),
   };
 }
 
 /** A node's folder may have no client certificate. */
-async function rolesOf(context: CommandContext): Promise<ReadonlySet<Role>> {
+async function rightsOf(context: CommandContext): ReturnType<ClusterControl['rights']> {
   const path = certificatesOf(context);
-  if (path === null) return new Set(roles);
+  if (path === null) return { roles: new Set(roles), confinement: null };
   const { fileSystem, clock, timers } = context.environment;
   const files = backgroundFilesOver(fileSystem);
   const folder = await CertificateFolder.open({ path, kind: 'any', files, clock, timers });
   folder.close();
   const { identity } = folder.material;
-  return identity.kind === 'client' ? identity.roles : new Set(roles);
+  const held = identity.kind === 'client' ? identity.roles : new Set(roles);
+  return { roles: held, confinement: Confinement.of(identity) };
 }
 
 /** Never opens the store itself after its program exits: the lock would block a restart. */
@@ -120,6 +125,7 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
   const targetOf = (store: () => Promise<Themis>): ConsoleTarget => ({
     location,
     flags: ['--dir', location],
+    holdsLock: false,
     cluster: null,
     health: async () => (await store()).health(),
     events: async (limit) => (await store()).events({ limit }),
@@ -131,7 +137,7 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
       terminal.note(
         'note: no program has this store open; none can open it while the console runs\n',
       );
-      return use(targetOf(async () => opened));
+      return use({ ...targetOf(async () => opened), holdsLock: true });
     };
     return withStore(context, show, { isReading: true, mayRepair: true });
   }

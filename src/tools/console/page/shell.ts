@@ -4,17 +4,20 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Health } from '../../../store/contract/index.js';
 import type { ConsoleAbout, ConsoleJob } from '../model.js';
 import { ActionDialog } from './parts/action-dialog.js';
+import { addressOf, useAddress } from './parts/address.js';
 import { consoleEnded, type LiveView, useView } from './parts/api.js';
 import type { ViewProps } from './parts/cluster-parts.js';
 import { badge, choice, el, jobTones, type Markup } from './parts/elements.js';
 import { moment } from './parts/format.js';
 import { ArchiveView } from './views/archive.js';
 import { CapacityView } from './views/capacity.js';
+import { CollectionsView } from './views/collections.js';
 import { EventsView } from './views/events.js';
 import { KeysView } from './views/keys.js';
 import { NodesView } from './views/nodes.js';
 import { ObjectivesView } from './views/objectives.js';
 import { OverviewView } from './views/overview.js';
+import { QueuesView } from './views/queues.js';
 import { ShardsView } from './views/shards.js';
 import { StorageView } from './views/storage.js';
 import { TrafficView } from './views/traffic.js';
@@ -24,20 +27,28 @@ const sections: Readonly<Record<string, Readonly<Record<string, FunctionComponen
   Cluster: { Overview: OverviewView, Nodes: NodesView, Shards: ShardsView, Events: EventsView },
   Service: { Traffic: TrafficView, Objectives: ObjectivesView, Capacity: CapacityView },
   Work: { Transactions: TransactionsView, Sagas: SagasView, Leases: LeasesView },
-  Data: { Keys: KeysView, Storage: StorageView, Archive: ArchiveView },
+  Data: {
+    Collections: CollectionsView,
+    Queues: QueuesView,
+    Keys: KeysView,
+    Storage: StorageView,
+    Archive: ArchiveView,
+  },
 };
 const views = Object.values(sections).flatMap((section) => Object.entries(section));
 const verdictTones = { healthy: 'good', degraded: 'warn', failed: 'bad' } as const;
+const lockAdvice =
+  'The console has opened this store itself, so no program can open it. To run your program, end the console, and start it again afterwards.';
 const findingsShown = 4;
 const headlineLettersMax = 110;
 
 export function Shell(): VNode {
   const about = useView('about', 60_000);
   const health = useView('health', 2_000);
-  const hash = useHash();
+  const { view, settings } = useAddress();
   const theme = useTheme();
   const main = useRef<HTMLElement>(null);
-  const [name, View] = views.find(([one]) => one.toLowerCase() === hash) ?? [
+  const [name, View] = views.find(([one]) => one.toLowerCase() === view) ?? [
     'Overview',
     OverviewView,
   ];
@@ -45,18 +56,21 @@ export function Shell(): VNode {
   useEffect(() => {
     document.title = [name, verdict, 'Themis'].filter(Boolean).join(' · ');
   }, [name, verdict]);
+  const { application = '', collection, queue } = settings;
+  useEffect(() => void scrollTo(0, 0), [name, application, collection, queue]);
   if ([about, health].some(({ failure }) => failure?.code === 'THEMIS_UNAUTHENTICATED')) {
     const advice = 'Open the newest address that themis console has printed. Each one works once.';
     return el('main.signed-out', brand(), el('h1', 'Not signed in'), el('p', advice));
   }
-  const props = about.value && health.value && { about: about.value, health: health.value };
+  const props = about.value &&
+    health.value && { about: about.value, health: health.value, settings };
   return el(
     'div.shell',
     el(
       'header.side',
       el('button.skip', { onClick: () => main.current?.focus() }, 'Skip to content'),
       brand(),
-      h(Navigation, { current: name, health: health.value }),
+      h(Navigation, { current: name, application, health: health.value }),
       el('div.foot', theme, about.value && el('p', `Version ${about.value.version}`)),
     ),
     el(
@@ -73,19 +87,6 @@ export function Shell(): VNode {
 
 function brand(): VNode {
   return el('div.brand', el('img', { src: 'icon.svg', alt: '', width: 24, height: 24 }), 'Themis');
-}
-
-function useHash(): string {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
-    const follow = (): void => {
-      setHash(location.hash);
-      scrollTo(0, 0);
-    };
-    addEventListener('hashchange', follow);
-    return () => removeEventListener('hashchange', follow);
-  }, []);
-  return hash.slice(1);
 }
 
 /** Applies the chosen theme, or the system's, and returns the buttons that choose it. */
@@ -107,7 +108,14 @@ function useTheme(): VNode {
   });
 }
 
-function Navigation({ current, health }: { current: string; health: Health | null }): VNode {
+interface NavigationProps {
+  readonly current: string;
+  /** Collections and Queues stay in this application. */
+  readonly application: string;
+  readonly health: Health | null;
+}
+
+function Navigation({ current, application, health }: NavigationProps): VNode {
   const sagas = useView('sagas', 15_000).value ?? [];
   const transactions = useView('transactions', 15_000).value?.listed ?? [];
   const { nodes = [], groups = [], devices = [] } = health ?? {};
@@ -123,7 +131,7 @@ function Navigation({ current, health }: { current: string; health: Health | nul
   const item = (name: string): Markup => {
     const count = problems[name]?.length ?? 0;
     const attributes = {
-      href: `#${name.toLowerCase()}`,
+      href: `#${addressOf(name.toLowerCase(), /Collections|Queues/.test(name) ? { application } : {})}`,
       'aria-current': name === current && 'page',
     } as const;
     const mark = count > 0 && el('span.count', count, el('span.unseen', ' with problems'));
@@ -180,6 +188,7 @@ function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAb
     list(findings.slice(0, findingsShown)),
     others.length > 0 && el('details', el('summary', `${others.length} more`), list(others)),
     about?.isCluster && isStopped && el('p.advice', advice),
+    about?.holdsLock && el('p.advice', lockAdvice),
   );
 }
 

@@ -1,6 +1,7 @@
 /** Plans actions, runs those that are confirmed, and lists their progress. */
 
-import type { Role } from '../../../network/security/index.js';
+import type { Themis } from '../../../api/database/index.js';
+import { openQueue } from '../../../modules/queue/index.js';
 import { isThemisError, must, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock, FileSystem } from '../../../runtime/io/index.js';
@@ -13,6 +14,8 @@ import type {
   StoreAction,
 } from '../model.js';
 import { counted } from '../phrases.js';
+import { lackOfRights } from './action-rights.js';
+import { inApplication } from './applications.js';
 import { clusterForecast } from './cluster-forecasts.js';
 import { failureOf } from './failure.js';
 import { newSecret } from './logins.js';
@@ -32,27 +35,12 @@ interface ShownPlan {
 }
 
 const accepted = {
-  drain: 'It leads nothing any more.',
+  drain: 'It is drained.',
   leave: 'Its replicas move to other nodes.',
   stay: 'It stays.',
   fence: 'It is fenced.',
   move: 'The move has begun.',
   split: 'The split has begun.',
-};
-
-/** For plans only: the nodes check the calls themselves. */
-const rolesNeeded: Readonly<Record<ConsoleAction['kind'], readonly Role[]>> = {
-  drain: ['admin'],
-  leave: ['admin'],
-  stay: ['admin'],
-  fence: ['admin'],
-  move: ['admin'],
-  split: ['admin'],
-  repair: ['read', 'write'],
-  scrub: ['read', 'write'],
-  resolve: ['read', 'write'],
-  resume: ['read', 'write'],
-  backup: ['read'],
 };
 
 export class ConsoleActions {
@@ -75,11 +63,12 @@ export class ConsoleActions {
   async plan(action: ConsoleAction): Promise<ActionPlan> {
     const forecast = await this.#forecast(action);
     const { words, ...shown } = forecast;
-    const { flags } = this.#deps.target;
-    // An id or a folder may look like a flag.
-    const last = words.at(-1)?.startsWith('-') ? ['--', ...words.slice(-1)] : [];
-    const first = last.length === 0 ? words : words.slice(0, -1);
-    const command = ['themis', ...first, ...flags, ...last].map(shellWord).join(' ');
+    const sublevel = 'application' in action ? ['--sublevel', action.application] : [];
+    const flags = [...sublevel, ...this.#deps.target.flags];
+    // An id, a name or a folder may look like a flag.
+    const at = words.findIndex((word) => word.startsWith('-'));
+    const all = at < 0 ? [...words, ...flags] : words.toSpliced(at, 0, ...flags, '--');
+    const command = ['themis', ...all].map(shellWord).join(' ');
     if (forecast.refusal !== null) return { ...shown, command, id: null };
     const id = newSecret();
     this.#plans = [...this.#plans, { id, action, forecast }].slice(-limits.consoleRecordsMax);
@@ -111,13 +100,10 @@ export class ConsoleActions {
 
   async #forecast(action: ConsoleAction): Promise<ActionForecast> {
     const { target, fileSystem } = this.#deps;
-    const roles = await target.cluster?.roles();
-    const missing = rolesNeeded[action.kind].filter((role) => roles?.has(role) === false);
-    const permitted = (forecast: ActionForecast): ActionForecast => {
-      if (missing.length === 0) return forecast;
-      const refusal = `This needs a certificate with the role ${missing.join(' and ')}; start the console with one.`;
-      return { ...forecast, effects: [], warnings: [], refusal };
-    };
+    const rights = await target.cluster?.rights();
+    const refusal = rights === undefined ? null : lackOfRights(action, rights);
+    const permitted = (forecast: ActionForecast): ActionForecast =>
+      refusal === null ? forecast : { ...forecast, effects: [], warnings: [], refusal };
     if (!('node' in action || 'shard' in action)) {
       return permitted(await storeForecast(action, target, fileSystem));
     }
@@ -157,13 +143,20 @@ export class ConsoleActions {
 
   /** Resolves with the result in words. */
   async #perform(action: ConsoleAction, progress: (text: string) => void): Promise<string> {
-    if (!('node' in action || 'shard' in action)) return this.#performOnStore(action, progress);
-    await must(this.#deps.target.cluster, 'the plan was for a cluster').change(action);
-    return accepted[action.kind];
+    if (!('node' in action || 'shard' in action)) {
+      const application = 'application' in action ? action.application : '';
+      const perform = (store: Themis) => this.#performOnStore(store, action, progress);
+      return inApplication(this.#deps.target, application, perform);
+    }
+    const cluster = must(this.#deps.target.cluster, 'the plan was for a cluster');
+    return (await cluster.change(action)) ?? accepted[action.kind];
   }
 
-  async #performOnStore(action: StoreAction, progress: (text: string) => void): Promise<string> {
-    const store = await this.#deps.target.store();
+  async #performOnStore(
+    store: Themis,
+    action: StoreAction,
+    progress: (text: string) => void,
+  ): Promise<string> {
     const { signal } = this.#closing;
     switch (action.kind) {
       case 'repair':
@@ -177,6 +170,12 @@ export class ConsoleActions {
         return `It is ${await store.transactions.resolve(action.id, { signal })} in all shards.`;
       case 'resume':
         return `It goes on at step ${(await store.sagas.resume(action.id, { signal })).step}.`;
+      case 'retry':
+        if (await openQueue(store, action.queue).retry(action.id)) return 'It waits for a worker.';
+        throw new ThemisError(
+          'THEMIS_PLAN_OUTDATED',
+          'Nothing was done: the job has just changed.',
+        );
       case 'backup': {
         const verbs = { check: 'Checked', copy: 'Copied', verify: 'Verified' };
         const entriesText = (entries: number) => counted(entries, 'entry', 'entries');

@@ -1,5 +1,5 @@
 /** The consequences of actions on nodes and shards, from the cluster's health. Pure. */
-import { replicasWantedIn } from '../../../protocols/metadata/index.js';
+import { nextPlacement, replicasWantedIn, unnamedZone } from '../../../protocols/metadata/index.js';
 import type { GroupHealth, Health, NodeHealth } from '../../../store/contract/index.js';
 import { withoutNode } from '../../../store/health/index.js';
 import type { ActionForecast, NodeAction, ShardAction } from '../model.js';
@@ -135,8 +135,9 @@ function ofFence({ node, condition, holds }: NodeHealth, { groups }: Members): C
 function ofMove(
   { shard, from, to }: Extract<ShardAction, { kind: 'move' }>,
   group: GroupHealth,
-  { nodes }: Members,
+  health: Members,
 ): Consequences {
+  const { nodes } = health;
   const target = nodes.find(({ node }) => node === to);
   if (!group.nodes.includes(from)) return { refusal: `Node ${from} has no replica of it.` };
   if (group.nodes.includes(to)) return { refusal: `Node ${to} has a replica of it already.` };
@@ -144,7 +145,9 @@ function ofMove(
     return { refusal: `Node ${to} takes no replicas now.` };
   }
   const neighbour = nodes.find(({ node, zone }) => {
-    return node !== from && group.nodes.includes(node) && zone !== '' && zone === target.zone;
+    return (
+      node !== from && group.nodes.includes(node) && zone !== unnamedZone && zone === target.zone
+    );
   });
   const effects = [
     `Node ${to} copies shard ${shard} and begins to vote; then node ${from} deletes its replica.`,
@@ -152,7 +155,26 @@ function ofMove(
   ];
   if (group.leader === from) effects.push(`Node ${from} leads the shard; another one takes over.`);
   const sameZone = `Nodes ${neighbour?.node} and ${to} are both in zone ${target.zone}: its loss would take both their replicas.`;
-  return { effects, warnings: neighbour === undefined ? [] : [sameZone] };
+  const members = group.nodes.map((node) => (node === from ? to : node));
+  const warnings = [...(neighbour ? [sameZone] : []), ...rebalancing(shard, members, health)];
+  return { effects, warnings };
+}
+
+/** Asks the cluster's own rules of placement what follows once the shard has these members. */
+function rebalancing(shard: number, members: readonly number[], health: Members): string[] {
+  const { nodes, groups } = health;
+  const silent = nodes.filter(({ condition }) => condition === 'silent').map(({ node }) => node);
+  const shards = groups.map(({ group, nodes: placed }) => {
+    return { shard: group, members: group === shard ? members : placed, epoch: 1 };
+  });
+  const topology = { nodes, shards, slots: null, replicasWanted: replicasWantedIn(health) };
+  const next = nextPlacement(topology, new Set(), new Set(silent));
+  if (next === null) return [];
+  const why = 'The cluster spreads replicas evenly over zones and nodes';
+  if (next.shard !== shard) return [`${why}, so it then moves a replica of another shard.`];
+  return [
+    `This placement will be undone. ${why}, so it then puts shard ${shard} on ${numbered('node', next.members)}.`,
+  ];
 }
 
 function ofSplit({ group, slots }: GroupHealth, { nodes, activities }: Members): Consequences {

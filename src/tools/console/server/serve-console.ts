@@ -14,9 +14,9 @@ import type { ConsoleAction, ConsoleViews } from '../model.js';
 import { ConsoleActions, type ConsoleActionsDeps } from './actions.js';
 import { type ConsoleReply, type ConsoleRequest, jsonReply, listenOnLoopback } from './http.js';
 import { BrowserLogins } from './logins.js';
-import { SharedCalls, viewReaders } from './views.js';
+import { SharedCalls, type ViewDeps, viewReaders } from './views.js';
 
-export interface ConsoleDeps extends ConsoleActionsDeps {
+export interface ConsoleDeps extends ConsoleActionsDeps, ViewDeps {
   readonly timers: Timers;
   /** 0 lets the system choose. */
   readonly port: number;
@@ -52,8 +52,8 @@ export async function serveConsole(deps: ConsoleDeps): Promise<RunningConsole> {
   const assets = await readAssets();
   const logins = new BrowserLogins();
   const actions = new ConsoleActions(deps);
-  const views = viewReaders(deps.target, () => actions.jobs);
-  const calls = new SharedCalls(deps.timers);
+  const views = viewReaders(deps, () => actions.jobs);
+  const calls = new SharedCalls(deps.timers, deps.target);
   const url = (): string => `${listener.origin}/#token=${logins.token}`;
 
   const answer = async (route: string, request: ConsoleRequest): Promise<unknown> => {
@@ -113,8 +113,11 @@ function actionOf(body: JsonFields): ConsoleAction {
     case 'scrub':
       return { kind };
     case 'resolve':
-    case 'resume':
       return { kind, id: textIn(body, 'id') };
+    case 'resume':
+      return { kind, id: textIn(body, 'id'), ...applicationIn(body) };
+    case 'retry':
+      return { kind, queue: textIn(body, 'queue'), id: textIn(body, 'id'), ...applicationIn(body) };
     case 'backup': {
       const folder = textIn(body, 'folder');
       if (isAbsolute(folder) && !folder.includes('\0')) return { kind, folder };
@@ -123,6 +126,10 @@ function actionOf(body: JsonFields): ConsoleAction {
     default:
       throw usageError(`There is no action ${JSON.stringify(kind)}.`);
   }
+}
+
+function applicationIn(body: JsonFields): { application?: string } {
+  return (body['application'] ?? '') === '' ? {} : { application: textIn(body, 'application') };
 }
 
 /** Throws THEMIS_USAGE. */

@@ -1,8 +1,13 @@
 /** The consequences of actions on a store's data, in every form of store. */
+import type { Themis } from '../../../api/database/index.js';
+import { openQueue } from '../../../modules/queue/index.js';
+import { codeOf } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
-import type { ActionForecast, StoreAction } from '../model.js';
+import type { ActionForecast, RetryAction, StoreAction } from '../model.js';
 import { counted, numbered } from '../phrases.js';
+import { inApplication } from './applications.js';
 import type { ConsoleTarget } from './target.js';
+import { previewOf } from './value-text.js';
 
 const unhindered = { effects: [], warnings: [], refusal: null };
 
@@ -18,7 +23,9 @@ export function storeForecast(
     case 'resolve':
       return ofResolve(action.id, target);
     case 'resume':
-      return ofResume(action.id, target);
+      return inApplication(target, action.application, (store) => ofResume(action.id, store));
+    case 'retry':
+      return inApplication(target, action.application, (store) => ofRetry(action, store));
     case 'backup':
       return ofBackup(action.folder, target, fileSystem);
   }
@@ -83,8 +90,8 @@ async function ofResolve(id: string, target: ConsoleTarget): Promise<ActionForec
   };
 }
 
-async function ofResume(id: string, target: ConsoleTarget): Promise<ActionForecast> {
-  const saga = await (await target.store()).sagas.get(id);
+async function ofResume(id: string, store: Themis): Promise<ActionForecast> {
+  const saga = await store.sagas.get(id);
   const named = { ...unhindered, title: `Resume saga ${id}`, words: ['saga', 'resume', id] };
   if (saga?.state !== 'parked') return { ...named, refusal: 'This saga is not parked.' };
   return {
@@ -94,6 +101,24 @@ async function ofResume(id: string, target: ConsoleTarget): Promise<ActionForeca
       'Steps that have ended are not repeated.',
     ],
     warnings: [`It parks again unless the cause is removed: ${saga.error}`],
+  };
+}
+
+async function ofRetry({ queue: name, id }: RetryAction, store: Themis): Promise<ActionForecast> {
+  const queue = openQueue(store, name);
+  const [other, failed] = await Promise.all([queue.get(id), queue.failed.get(id)]);
+  const named = { ...unhindered, title: `Retry job ${id}`, words: ['queue', 'retry', name, id] };
+  if (failed === undefined) return { ...named, refusal: 'No failed job has this id.' };
+  if (other !== undefined) {
+    return { ...named, refusal: 'Another job has this id; let it end, or remove it.' };
+  }
+  return {
+    ...named,
+    effects: [
+      `The job goes to the end of its priority in ${name}, with all its attempts anew.`,
+      'Its handler runs again from the start.',
+    ],
+    warnings: [`It fails again unless the cause is removed: ${previewOf(failed.error)}`],
   };
 }
 
@@ -110,8 +135,8 @@ async function ofBackup(
     const advice = 'themis backup --dir reads the folder of a stopped node.';
     return { ...named, refusal: `Not every shard can be read now. ${advice}` };
   }
-  const kind = fileSystem.stat(folder)?.kind ?? null;
-  if (kind !== null && kind !== 'directory') return { ...named, refusal: 'This is no folder.' };
+  const contents = contentsOf(fileSystem, folder);
+  if (typeof contents === 'string') return { ...named, refusal: contents };
   const replaced =
     'The folder is not empty. An earlier backup in it is replaced when the new one is complete; a folder with other contents is refused.';
   return {
@@ -120,6 +145,18 @@ async function ofBackup(
       `Copies a snapshot of the whole store to ${folder} on the machine that runs this console.`,
       'Clients go on meanwhile. Ending the console cancels the backup.',
     ],
-    warnings: kind !== null && fileSystem.list(folder).length > 0 ? [replaced] : [],
+    warnings: contents.length > 0 ? [replaced] : [],
   };
+}
+
+/** The names in a folder, none for an absent one; or the reason why it cannot be used. */
+function contentsOf(fileSystem: FileSystem, folder: string): readonly string[] | string {
+  try {
+    const kind = fileSystem.stat(folder)?.kind;
+    if (kind === undefined) return [];
+    return kind === 'directory' ? fileSystem.list(folder) : 'This is no folder.';
+  } catch (error) {
+    if (codeOf(error) === 'ENOTDIR') return 'A part of this path is a file; choose another folder.';
+    return `The console cannot read this folder (${codeOf(error)}); choose another one.`;
+  }
 }

@@ -1,6 +1,6 @@
 /** The store or cluster that a console shows. */
 import type { Themis } from '../../../api/database/index.js';
-import type { Role } from '../../../network/security/index.js';
+import type { Confinement, Role } from '../../../network/security/index.js';
 import type { ThemisEvent } from '../../../runtime/events/index.js';
 import type { Health } from '../../../store/contract/index.js';
 import type { NodeAction, ShardAction } from '../model.js';
@@ -10,6 +10,8 @@ export interface ConsoleTarget {
   readonly location: string;
   /** The flags that connect a command to the same target. */
   readonly flags: readonly string[];
+  /** The console has opened the store itself. */
+  readonly holdsLock: boolean;
   /** Null for an embedded store. */
   readonly cluster: ClusterControl | null;
   /** `health` and `events` work as long as one node answers. */
@@ -19,10 +21,16 @@ export interface ConsoleTarget {
   store(): Promise<Themis>;
 }
 
+export interface CertificateRights {
+  /** For all keys. A node certificate has all roles, and so has a client without TLS. */
+  readonly roles: ReadonlySet<Role>;
+  readonly confinement: Confinement | null;
+}
+
 export interface ClusterControl {
-  /** The roles of the console's certificate; all roles for a node certificate, or without TLS. */
-  roles(): Promise<ReadonlySet<Role>>;
-  change(action: NodeAction | ShardAction): Promise<void>;
+  rights(): Promise<CertificateRights>;
+  /** Resolves with the outcome in words, if that may differ from the plan. */
+  change(action: NodeAction | ShardAction): Promise<string | null>;
   /** Throws the error that fencing this node would throw, and changes nothing. */
   rehearseFence(node: number): Promise<void>;
 }

@@ -1,25 +1,63 @@
 /** The views of the page: each is one bounded call of the target. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { beginningOf, printableText, ThemisError } from '../../../runtime/base/index.js';
+import { prefixOfApplication } from '../../../modules/collection/index.js';
+import { latin1, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { packageVersion, type Timers, within } from '../../../runtime/io/index.js';
-import type { ConsoleJob, ConsoleViews, KeyDetail, KeyPage, KeyRow } from '../model.js';
+import type { ConsoleJob, ConsoleViews, SagaRow } from '../model.js';
+import { checkReadable, confinementOf, inApplication, readableSublevels } from './applications.js';
+import { listContents, listRecords, type PartsOfWord, showRecord } from './collections.js';
+import { keyOf, listKeys, showKey } from './keys.js';
+import { countJobs, listJobs, showJob } from './queues.js';
 import type { ConsoleTarget } from './target.js';
+
+export interface ViewDeps {
+  readonly target: ConsoleTarget;
+  readonly partsOfWord: PartsOfWord;
+}
 
 type ViewReaders = {
   readonly [Name in keyof ConsoleViews]: (query: URLSearchParams) => Promise<ConsoleViews[Name]>;
 };
 
-export function viewReaders(target: ConsoleTarget, jobs: () => readonly ConsoleJob[]): ViewReaders {
-  const { location, cluster } = target;
+export function viewReaders(
+  { target, partsOfWord }: ViewDeps,
+  jobs: () => readonly ConsoleJob[],
+): ViewReaders {
+  const { location, cluster, holdsLock } = target;
   const store = () => target.store();
+  const ofApplication =
+    <T>(read: (store: Themis, query: URLSearchParams) => Promise<T>) =>
+    async (query: URLSearchParams): Promise<T> => {
+      const application = query.get('application') ?? '';
+      await checkReadable(target, prefixOfApplication(application));
+      return inApplication(target, application, (own) => read(own, query));
+    };
+  // A page polls, and the nodes would write each refusal to their audit logs.
+  const unconfined =
+    <T>(read: () => Promise<T>) =>
+    async (): Promise<T> => {
+      if ((await confinementOf(target)) === null) return read();
+      const message = 'This needs a certificate that is not confined to sublevels.';
+      throw new ThemisError('THEMIS_PERMISSION_DENIED', message);
+    };
+  const readableKey = async (text: string | null): Promise<Buffer> => {
+    const key = keyOf(text ?? '');
+    await checkReadable(target, latin1(key));
+    return key;
+  };
   return {
-    about: async () => ({ location, version: packageVersion(), isCluster: cluster !== null }),
+    about: async () => {
+      const confinement = await confinementOf(target);
+      const confinedTo = confinement && readableSublevels(confinement);
+      const isCluster = cluster !== null;
+      return { location, version: packageVersion(), isCluster, holdsLock, confinedTo };
+    },
     health: () => target.health(),
-    events: () => target.events(limits.consoleEventsMax),
+    events: unconfined(() => target.events(limits.consoleEventsMax)),
     usage: async (query) => (await store()).usage(numbersOf(query, ['seconds'])),
-    traffic: async () => (await store()).traffic(),
+    traffic: unconfined(async () => (await store()).traffic()),
     objectives: async (query) => (await store()).slo(numbersOf(query, ['windowSeconds'])),
     capacity: async (query) => {
       const load = numbersOf(query, ['readsPerSecond', 'writesPerSecond', 'dataBytes']);
@@ -29,16 +67,31 @@ export function viewReaders(target: ConsoleTarget, jobs: () => readonly ConsoleJ
       const listed = await (await store()).transactions.list({ allowEmpty: true });
       return { listed, missingShards: listed.missingShards };
     },
-    sagas: async () => {
-      const sagas = await (await store()).sagas.list({ sublevels: true });
-      return sagas.map(({ input: _input, results: _results, ...row }) => row);
-    },
+    sagas: () => listSagas(target),
     leases: async () => (await store()).leases.list(),
     archive: async () => ({ status: (await (await store()).info()).archive ?? null }),
-    keys: async (query) => listKeys(await store(), query.get('prefix') ?? '', query.get('after')),
-    key: async (query) => showKey(await store(), query.get('key') ?? ''),
+    keys: async (query) =>
+      listKeys(await store(), await readableKey(query.get('prefix')), query.get('after')),
+    key: async (query) => showKey(await store(), await readableKey(query.get('key'))),
+    contents: ofApplication((own, query) => listContents(own, query.get('application') ?? '')),
+    records: ofApplication((own, query) => listRecords(own, query, partsOfWord)),
+    record: ofApplication((own, query) => showRecord(own, query, partsOfWord)),
+    queues: ofApplication(countJobs),
+    queueJobs: ofApplication(listJobs),
+    queueJob: ofApplication(showJob),
     jobs: async () => jobs(),
   };
+}
+
+async function listSagas(target: ConsoleTarget): Promise<SagaRow[]> {
+  const confinement = await confinementOf(target);
+  const searched = confinement === null ? [{ application: '' }] : readableSublevels(confinement);
+  const lists = searched.map(async ({ application }) => {
+    const list = (store: Themis) => store.sagas.list({ sublevels: true });
+    const sagas = await inApplication(target, application, list);
+    return sagas.map(({ input: _input, results: _results, ...row }) => ({ ...row, application }));
+  });
+  return (await Promise.all(lists)).flat();
 }
 
 /** The store checks the ranges. */
@@ -53,9 +106,15 @@ function numbersOf(query: URLSearchParams, names: readonly string[]): Record<str
  */
 export class SharedCalls {
   readonly #timers: Timers;
+  /** The likely cause of a late answer. */
+  readonly #cause: string;
   readonly #running = new Map<string, Promise<unknown>>();
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, { cluster }: ConsoleTarget) {
+    this.#cause =
+      cluster === null
+        ? 'the process that has the store open is busy or hangs'
+        : 'a shard has no leader, or a node hangs';
     this.#timers = timers;
   }
 
@@ -63,7 +122,7 @@ export class SharedCalls {
   call(name: string, start: () => Promise<unknown>): Promise<unknown> {
     const running = this.#running.get(name) ?? this.#start(name, start);
     return within(this.#timers, limits.consoleViewMs, running, () => {
-      const message = `No answer within ${limits.consoleViewMs / 1000} s: a shard has no leader, or a node hangs.`;
+      const message = `No answer within ${limits.consoleViewMs / 1000} s: ${this.#cause}.`;
       throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
     });
   }
@@ -76,56 +135,4 @@ export class SharedCalls {
     this.#running.set(name, running);
     return running;
   }
-}
-
-const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
-const hiddenInValues = /(?![\n\t])[\p{C}\p{Zl}\p{Zp}]/gu;
-
-/** The key browser sends and receives bytes as the text of `printableText`. */
-function keyOf(text: string): Buffer {
-  const parts = text.split(/\\x([0-9a-f]{2})/i);
-  return Buffer.concat(parts.map((part, i) => Buffer.from(part, i % 2 === 0 ? 'utf8' : 'hex')));
-}
-
-function previewOf(value: Uint8Array, bytesMax: number): string {
-  return printableText(beginningOf(value, bytesMax), hiddenInValues);
-}
-
-/** A page of the keys that begin with `prefix`, from the one after `after` on. */
-async function listKeys(store: Themis, prefixText: string, after: string | null): Promise<KeyPage> {
-  const prefix = keyOf(prefixText);
-  const from = after === null ? { gte: prefix } : { gt: keyOf(after) };
-  const options = { ...from, ...asBytes, largeValues: false, limit: limits.consoleKeysListed + 1 };
-  const rows: KeyRow[] = [];
-  for await (const [key, value] of store.iterator<Buffer, Buffer | undefined>(options)) {
-    if (!key.subarray(0, prefix.length).equals(prefix)) break;
-    if (rows.length === limits.consoleKeysListed) return { rows, hasMore: true };
-    rows.push({
-      key: printableText(key),
-      bytes: value?.length ?? (await store.stat(key))?.bytes ?? 0,
-      preview: value === undefined ? null : previewOf(value, limits.consolePreviewBytes),
-    });
-  }
-  return { rows, hasMore: false };
-}
-
-/** Reads only the beginning of a large value. Throws THEMIS_KEY_NOT_FOUND. */
-async function showKey(store: Themis, text: string): Promise<KeyDetail> {
-  const key = keyOf(text);
-  const absent = () => new ThemisError('THEMIS_KEY_NOT_FOUND', 'This key has no value.');
-  const stat = await store.stat(key);
-  if (stat === undefined) throw absent();
-  const bytesMax = limits.consoleValueBytes;
-  if (stat.large !== null) {
-    const end = Math.min(stat.bytes, bytesMax + 1);
-    const value = Buffer.concat(await store.getStream(key, { start: 0, end }).toArray());
-    const shown = { text: previewOf(value, bytesMax), isCut: stat.bytes > bytesMax };
-    return { ...stat, ...shown, version: null, expiresMs: null };
-  }
-  const entry = await (store as Themis<unknown, unknown>).getEntry(key, asBytes);
-  if (entry === undefined) throw absent();
-  const value = entry.value as Buffer;
-  const shown = { text: previewOf(value, bytesMax), isCut: value.length > bytesMax };
-  const { version, expiresMs = null } = entry;
-  return { bytes: value.length, large: null, ...shown, version, expiresMs };
 }

@@ -18,6 +18,7 @@ const verbs: Readonly<Record<ConsoleAction['kind'], string>> = {
   scrub: 'Scrub',
   resolve: 'Resolve',
   resume: 'Resume',
+  retry: 'Retry',
   backup: 'Back up',
 };
 

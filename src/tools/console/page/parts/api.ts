@@ -6,7 +6,7 @@ export type ApiResult<T> =
   | { readonly value: T; readonly failure: null }
   | { readonly value: null; readonly failure: ConsoleFailure };
 
-/** After a failure, `value` stays the last one that arrived. */
+/** After a failure, `value` stays the last one that arrived, unless its subject is gone. */
 export interface LiveView<T> {
   readonly value: T | null;
   readonly atMs: number;
@@ -79,7 +79,8 @@ export function useView<Name extends keyof ConsoleViews>(
       if (document.hidden) return;
       const { value, failure } = await call<ConsoleViews[Name]>(path);
       if (own !== round) return;
-      const view = failure === null ? { value, failure, atMs: Date.now() } : { ...last(), failure };
+      const isAnswer = failure === null || failure.code === 'THEMIS_KEY_NOT_FOUND';
+      const view = isAnswer ? { value, failure, atMs: Date.now() } : { ...last(), failure };
       lastViews.delete(path);
       lastViews.set(path, view);
       for (const old of [...lastViews.keys()].slice(0, -viewsKeptMax)) lastViews.delete(old);

@@ -8,12 +8,14 @@ import type {
   NodeHealth,
 } from '../../../../store/contract/index.js';
 import type { ConsoleAbout } from '../../model.js';
+import type { ViewQuery } from './address.js';
 import { badge, el, type Markup, meter, panel, type Tone, table } from './elements.js';
 import { moment, percent } from './format.js';
 
 export interface ViewProps {
   readonly about: ConsoleAbout;
   readonly health: Health;
+  readonly settings: ViewQuery;
 }
 
 export const eventTones = { debug: 'quiet', info: 'quiet', warn: 'warn', error: 'bad' } as const;
@@ -22,7 +24,7 @@ export function nodeStanding(node: NodeHealth): readonly [Tone, string] {
   const { condition, state } = node;
   if (node.isFenced) return ['bad', 'fenced'];
   if (state === 'LOST') return ['bad', 'lost'];
-  if (condition === 'silent' || condition === 'expired') return ['bad', condition];
+  if (['silent', 'expired', 'damaged'].includes(condition)) return ['bad', condition];
   if (condition === 'draining') return ['info', node.leads.length > 0 ? 'draining' : 'drained'];
   if (condition !== 'ok') return ['warn', condition];
   if (node.isSpare) return ['quiet', 'spare'];

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { SloReport } from '../../../../runtime/slo/index.js';
+import { counted } from '../../phrases.js';
 import { useView } from '../parts/api.js';
 import {
   badge,
@@ -66,7 +67,7 @@ export function ObjectivesView(): VNode {
   const report = view.value;
   return el(
     'div.stack',
-    report && headline(report),
+    report && [headline(report), alertList(report)],
     panel(
       'Error budgets',
       choice('Window', windows, windowSeconds, setWindow),
@@ -84,14 +85,15 @@ function headline(report: SloReport): VNode {
     [
       'Availability',
       percent(report.availability, 3),
-      `${amount(report.failed_calls)} of ${amount(report.calls)} calls failed`,
+      'of the time, over all shards',
       tone(report.availability >= report.target),
     ],
+    ['Failed calls', amount(report.failed_calls), `of ${amount(report.calls)}`],
     ['Alerts', amount(alerts), alerts === 0 ? 'none is active' : 'active', tone(alerts === 0)],
     [
       'Durability',
       durability.met ? 'met' : 'missed',
-      `${amount(durability.lost_values)} lost; ${durability.replicas} of ${durability.min_replicas} replicas`,
+      `${lossText(durability)}; ${durability.replicas} of ${durability.min_replicas} replicas`,
       tone(durability.met),
     ],
     [
@@ -102,6 +104,19 @@ function headline(report: SloReport): VNode {
     ],
     ['Observed', duration(report.observed_seconds * 1000), `of a window of ${window}`],
   ]);
+}
+
+function lossText({ lost_values, damaged_shards }: SloReport['durability_slo']): string {
+  const losses = [
+    damaged_shards > 0 && `keys of ${counted(damaged_shards, 'shard')}`,
+    lost_values > 0 && counted(lost_values, 'large value'),
+  ];
+  return `${losses.filter(Boolean).join(' and ') || 'nothing'} lost`;
+}
+
+function alertList({ active_alerts: alerts }: SloReport): Markup {
+  const items = alerts.map((alert) => el('li', alert));
+  return items.length > 0 && panel('Active alerts', null, el('ul.alerts', items));
 }
 
 function budgets(report: SloReport): Markup {

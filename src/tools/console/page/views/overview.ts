@@ -20,6 +20,7 @@ import {
   el,
   empty,
   figures,
+  type HeadlineFigure,
   link,
   loaded,
   type Markup,
@@ -70,7 +71,7 @@ export function OverviewView({ health }: ViewProps): VNode {
     headline(
       recent.failure ? null : recent.value,
       objectives.failure ? null : objectives.value,
-      capacity.failure ? null : capacity.value,
+      onDisk(capacity.failure ? null : capacity.value, health),
     ),
     activityPanel(health.activities),
     panel(
@@ -101,10 +102,20 @@ function bytesOnDisk({ nodes }: CapacityReport): number | null {
   return sizes.length < nodes.length ? null : sizes.reduce((sum, size) => sum + size, 0);
 }
 
+function onDisk(capacity: CapacityReport | null, { nodes }: Health): HeadlineFigure {
+  // An embedded store measures all its replicas as node 0.
+  const measured = capacity?.nodes.filter(({ node }) => node !== 0).length ?? 0;
+  const isPart = measured > 0 && measured < nodes.length;
+  const note = isPart
+    ? `on ${measured} of ${nodes.length} nodes only`
+    : 'with logs and all replicas';
+  return ['Data on disk', byteSize(capacity && bytesOnDisk(capacity)), note];
+}
+
 function headline(
   history: UsageHistory | null,
   report: SloReport | null,
-  capacity: CapacityReport | null,
+  disk: HeadlineFigure,
 ): VNode {
   const now = history?.points.at(-1);
   const calls =
@@ -122,7 +133,7 @@ function headline(
       isMissed ? 'bad' : 'plain',
     ],
     ['Event loop', percent(now?.busy), 'of the busiest process'],
-    ['Data on disk', byteSize(capacity && bytesOnDisk(capacity)), 'with logs and all replicas'],
+    disk,
   ]);
 }
 

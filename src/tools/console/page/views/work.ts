@@ -55,18 +55,26 @@ export function SagasView(): VNode {
         'Sagas',
         rows,
         [
-          ['Saga', ({ id, name }) => [el('code', id), el('span.under', name)], 'wrap'],
+          [
+            'Saga',
+            ({ id, name, application }) => [
+              el('code', id),
+              el('span.under', name, application && ` in ${application}`),
+            ],
+            'wrap',
+          ],
           ['State', ({ state }) => badge(state === 'parked' ? 'warn' : 'info', state)],
           ['Step', ({ step }) => step],
           ['Because', ({ error, errorCode }) => [error, el('code.under', errorCode)], 'wrap'],
           ['Begun', ({ begunMs }) => moment(begunMs)],
           [
             'Actions',
-            ({ id, state }) => state === 'parked' && actionButton({ kind: 'resume', id }, id),
+            ({ id, state, application }) =>
+              state === 'parked' && actionButton({ kind: 'resume', id, application }, id),
             'buttons',
           ],
         ],
-        ({ id }) => id,
+        ({ id, application }) => `${application} ${id}`,
       ),
       cutNote(all),
     ];

@@ -1,0 +1,169 @@
+/** Collections: their list, their records by key or index, and one record. It changes nothing. */
+import { h, type VNode } from 'preact';
+import type {
+  CollectionRow,
+  Contents,
+  RecordDetail,
+  RecordField,
+  RecordRow,
+  RecordTable,
+} from '../../model.js';
+import { addressOf, type ViewQuery } from '../parts/address.js';
+import { useView } from '../parts/api.js';
+import {
+  applicationOf,
+  cutNote,
+  pathOf,
+  rereadMs,
+  rowButton,
+  Sublevels,
+  searchForm,
+  textField,
+  usePages,
+} from '../parts/browser-parts.js';
+import type { ViewProps } from '../parts/cluster-parts.js';
+import {
+  badge,
+  el,
+  empty,
+  field,
+  link,
+  loaded,
+  type Markup,
+  pairs,
+  panel,
+  type TableColumn,
+  table,
+} from '../parts/elements.js';
+import { moment } from '../parts/format.js';
+
+const view = 'collections';
+
+export function CollectionsView(props: ViewProps): VNode {
+  const application = applicationOf(props);
+  const contents = useView('contents', rereadMs, { application });
+  const { collection } = props.settings;
+  if (collection === undefined) {
+    const list = loaded(contents, (all) => collectionTable(all, application));
+    const sublevels = h(Sublevels, { ...props, view });
+    return el('div.stack', pathOf(view, props), panel('Collections', null, list), sublevels);
+  }
+  const settings = { ...props.settings, application };
+  const definition = contents.value?.collections.find(({ name }) => name === collection);
+  return el('div.stack', pathOf(view, props, collection), h(Records, { settings, definition }));
+}
+
+function collectionTable({ collections }: Contents, application: string): Markup {
+  if (collections.length === 0) return empty('There is no collection here.');
+  const open = (collection: string, index = '') =>
+    link(addressOf(view, { application, collection, index }), index || collection);
+  const indexes = ({ name: own, indexes: all, unfinished }: CollectionRow): Markup => [
+    all.map(({ name, fields, unique, state }) => {
+      const traits = ` (${fields.join(', ')})${unique ? ', unique' : ''} `;
+      const isReady = state === 'ready';
+      return el('p', isReady ? open(own, name) : name, traits, !isReady && badge('warn', state));
+    }),
+    unfinished.map((pass) => el('span.under', `Unfinished: ${pass}`)),
+  ];
+  return table('Collections', collections, [
+    ['Name', ({ name }) => open(name)],
+    ['Key', ({ key }) => key.join(', ')],
+    ['Indexes', indexes, 'wrap'],
+  ]);
+}
+
+function Records({
+  settings,
+  definition,
+}: {
+  settings: ViewQuery;
+  definition: CollectionRow | undefined;
+}): VNode {
+  const { key, ...search } = settings;
+  const { application = '', collection = '' } = search;
+  const pages = usePages(search);
+  const page = useView('records', rereadMs, pages.query);
+  const list = ({ keyFields, columns, rows }: RecordTable): Markup => {
+    if (rows.length === 0) return empty('No record matches.');
+    const keyCell = (row: RecordRow): Markup => [
+      rowButton(view, settings, 'key', row.key, row.label),
+      row.cells === null && badge('bad', 'cannot be decoded'),
+    ];
+    const fields = columns.map((name, at): TableColumn<RecordRow> => {
+      return [name || '(empty)', ({ cells }) => el('span.cell', { dir: 'auto' }, cells?.[at])];
+    });
+    return table(
+      'Records',
+      rows,
+      [[keyFields.join(', '), keyCell], ...fields],
+      (row) => row.position,
+    );
+  };
+  const last = page.value?.hasMore ? page.value.rows.at(-1) : undefined;
+  return el(
+    'div.browser',
+    panel(
+      'Records',
+      pages.buttons(last?.position),
+      definition && searchForm(view, { application, collection }, searchFields(definition, search)),
+      loaded(page, list),
+    ),
+    key !== undefined && h(RecordPanel, { query: { application, collection, key } }),
+  );
+}
+
+/** They are the flags of `themis collection scan`. */
+function searchFields({ key, indexes }: CollectionRow, search: ViewQuery): Markup {
+  const select = (name: string, options: readonly (readonly [value: string, text: string])[]) =>
+    el(
+      'select',
+      { name },
+      options.map(([value, text]) =>
+        h('option', { value, defaultSelected: value === search[name] }, text),
+      ),
+    );
+  const orders = indexes
+    .filter(({ state }) => state === 'ready')
+    .map(({ name, fields }) => [name, `${name} (${fields.join(', ')})`] as const);
+  const directions = Object.entries({ '': 'ascending', true: 'descending' });
+  return [
+    field('By', select('index', [['', `key (${key.join(', ')})`], ...orders])),
+    textField('Equal to', 'prefix', search),
+    textField('Starts with', 'startsWith', search),
+    textField('From', 'gte', search),
+    textField('Before', 'lt', search),
+    field('Order', select('reverse', directions)),
+    el('button', 'Find'),
+    el(
+      'p.hint',
+      'A value is for the first field. Give several as JSON: ',
+      el('code', '["ada", 7]'),
+    ),
+  ];
+}
+
+function RecordPanel({ query }: { query: ViewQuery }): VNode {
+  const row = ({ name, type, text, isCut }: RecordField): VNode =>
+    el(
+      'div',
+      el('dt', name, el('span.under', type)),
+      el(
+        'dd',
+        el('p.value', { dir: 'auto' }, text),
+        isCut && el('span.under', 'Cut; themis collection get prints all of it.'),
+      ),
+    );
+  const detail = ({ fields, version, expiresMs }: RecordDetail): Markup => [
+    el('dl.pairs.record', { tabIndex: 0, 'aria-label': 'Fields' }, fields.rows.map(row)),
+    cutNote(fields, 'themis collection get'),
+    pairs([
+      ['Version', version],
+      ['Expires', moment(expiresMs)],
+    ]),
+  ];
+  return panel(
+    'Record',
+    el('code', query['key']),
+    loaded(useView('record', rereadMs, query), detail),
+  );
+}

@@ -1,0 +1,119 @@
+/** Collections and their records, read as `themis collection list`, `scan` and `get` read them. */
+import type { Themis } from '../../../api/database/index.js';
+import {
+  keyParts,
+  keyText,
+  listCollections,
+  prefixOfApplication,
+  UntypedCollection,
+  type UntypedRecord,
+} from '../../../modules/collection/index.js';
+import { isBytes, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Contents, RecordDetail, RecordRow, RecordTable, SublevelRow } from '../model.js';
+import { isApplication } from './applications.js';
+import { fieldText, firstRows, previewOf, shownValue } from './value-text.js';
+
+/** Reads a key or a bound as the commands do: one value, or a JSON array. Throws THEMIS_USAGE. */
+export type PartsOfWord = (
+  collection: UntypedCollection,
+  index: string | null,
+  word: string,
+) => Promise<unknown[]>;
+
+/** `store` is the database of `application`. The sublevels of queues are left out. */
+export async function listContents(store: Themis, application: string): Promise<Contents> {
+  const { collections, sublevels } = await listCollections(store);
+  const own = sublevels.filter(({ name }) => !name.startsWith('$$queue{'));
+  const rows = own.map(({ name, prefix }): SublevelRow => {
+    const path = application === '' ? name : `${application}/${name}`;
+    const isNamed = !name.includes('/') && isApplication(name);
+    return { application: isNamed ? path : '', prefix: prefixOfApplication(application) + prefix };
+  });
+  return { collections, sublevels: await firstRows(rows) };
+}
+
+/** The query has the flags of `themis collection scan`. An empty one counts as absent. */
+export async function listRecords(
+  store: Themis,
+  query: URLSearchParams,
+  partsOfWord: PartsOfWord,
+): Promise<RecordTable> {
+  const collection = await namedCollection(store, query);
+  const given = (name: string) => query.get(name) || undefined;
+  const [index = null, after] = [given('index'), given('after')];
+  const bound = async (name: string) => {
+    const word = given(name);
+    return word === undefined ? undefined : await partsOfWord(collection, index, word);
+  };
+  const records = collection.scan({
+    index,
+    prefix: (await bound('prefix')) ?? [],
+    gte: await bound('gte'),
+    lt: await bound('lt'),
+    startsWith: given('startsWith'),
+    reverse: given('reverse') !== undefined,
+    after: after === undefined ? undefined : Buffer.from(after, 'base64url'),
+  });
+  const { rows, hasMore } = await firstRows(records, limits.consoleKeysListed);
+  const keyFields = collection.definition.key;
+  const present = new Set(rows.flatMap(({ record }) => Object.keys(record ?? {})));
+  const sorted = collection.sorting(index).fields.filter((name) => present.has(name));
+  const columns = [...new Set([...sorted, ...present])]
+    .filter((name) => !keyFields.includes(name))
+    .slice(0, limits.consoleColumnsMax);
+  const titles = columns.map(previewOf);
+  return { keyFields, columns: titles, rows: rows.map((one) => rowOf(one, columns)), hasMore };
+}
+
+function rowOf({ key, record, position }: UntypedRecord, columns: readonly string[]): RecordRow {
+  const label = keyParts(key)
+    ?.map((part) => fieldText(part))
+    .join(', ');
+  const cell = (name: string) =>
+    record !== null && Object.hasOwn(record, name) ? previewOf(fieldText(record[name])) : null;
+  return {
+    key: keyText(key),
+    label: shownValue(label ?? key).text,
+    cells: record && columns.map(cell),
+    position: position.toString('base64url'),
+  };
+}
+
+/** Throws THEMIS_KEY_NOT_FOUND or LEVEL_DECODE_ERROR. */
+export async function showRecord(
+  store: Themis,
+  query: URLSearchParams,
+  partsOfWord: PartsOfWord,
+): Promise<RecordDetail> {
+  const collection = await namedCollection(store, query);
+  const word = query.get('key') ?? '';
+  const prefix = await partsOfWord(collection, null, word);
+  const [found] = (await firstRows(collection.scan({ index: null, prefix }), 1)).rows;
+  // The parts have the types of stored keys, so `["7"]` finds `[7]` once its own record is gone.
+  if (found === undefined || keyText(found.key) !== word) {
+    throw new ThemisError('THEMIS_KEY_NOT_FOUND', 'No record has this key.');
+  }
+  const { record, version, expiresMs = null } = found;
+  if (record === null) {
+    const advice = 'replace it with themis collection put, or delete it';
+    throw new ThemisError('LEVEL_DECODE_ERROR', `This record cannot be decoded; ${advice}.`);
+  }
+  const fields = Iterator.from(Object.entries(record)).map(([name, value]) => {
+    return { name: previewOf(name), type: typeName(value), ...shownValue(fieldText(value, 2)) };
+  });
+  return { fields: await firstRows(fields), version, expiresMs };
+}
+
+function typeName(value: unknown): string {
+  if (typeof value !== 'object') return typeof value;
+  if (isBytes(value)) return 'bytes';
+  return Object.prototype.toString.call(value).slice('[object '.length, -1).toLowerCase();
+}
+
+async function namedCollection(store: Themis, query: URLSearchParams): Promise<UntypedCollection> {
+  const name = query.get('collection') ?? '';
+  const collection = await UntypedCollection.find(store, name, {});
+  if (collection !== null) return collection;
+  throw new ThemisError('THEMIS_KEY_NOT_FOUND', `There is no collection ${JSON.stringify(name)}.`);
+}
