@@ -1,22 +1,17 @@
 /** Colours of the command line, named by meaning. With colour off they leave text unchanged. */
-export type Style = Readonly<Record<keyof typeof codes, (text: string) => string>>;
+import { inspect, styleText } from 'node:util';
 
-const escapeCharacter = String.fromCharCode(27);
-const sequence = (code: number): string => `${escapeCharacter}[${code}m`;
-const codes = { bold: [1, 22], good: [32, 39], warn: [33, 39], bad: [31, 39] } as const;
+export type Style = Readonly<Record<keyof typeof formats, (text: string) => string>>;
+
+const formats = { bold: 'bold', good: 'green', warn: 'yellow', bad: 'red' } as const;
 
 /** The only escape sequences that `Terminal` lets through. */
-export const styleSequences: readonly string[] = Object.values(codes).flat().map(sequence);
+export const styleSequences: readonly string[] = Object.values(formats)
+  .flatMap((format) => inspect.colors[format])
+  .map((code) => `\x1b[${code}m`);
 
 export function createStyle(color: boolean): Style {
-  const paint =
-    ([on, off]: readonly [number, number]) =>
-    (text: string): string =>
-      color ? `${sequence(on)}${text}${sequence(off)}` : text;
-  return {
-    bold: paint(codes.bold),
-    good: paint(codes.good),
-    warn: paint(codes.warn),
-    bad: paint(codes.bad),
-  };
+  const paint = (meaning: keyof typeof formats) => (text: string) =>
+    color ? styleText(formats[meaning], text, { validateStream: false }) : text;
+  return { bold: paint('bold'), good: paint('good'), warn: paint('warn'), bad: paint('bad') };
 }

@@ -1,5 +1,6 @@
 /** Measures, cuts and wraps text for a terminal. Colour escapes take no room. */
 import { stripVTControlCharacters } from 'node:util';
+import { Help } from 'commander';
 import stringWidth from 'string-width';
 
 /** Created on first use, like the pattern below. */
@@ -70,16 +71,10 @@ function escapeByte(byte: number): string {
   return byte === 0x5c ? '\\\\' : `\\x${byte.toString(16).padStart(2, '0')}`;
 }
 
+const wrapper = Object.assign(new Help(), { displayWidth: textWidth, minWidthToWrap: 0 });
+
 /** Lines of at most `width` columns, broken at spaces; a longer word stays whole. */
 export function wrap(text: string, width: number): string[] {
-  const lines: string[] = [];
-  let line = '';
-  for (const word of text.split(/\s+/).filter((found) => found !== '')) {
-    const longer = line === '' ? word : `${line} ${word}`;
-    if (line !== '' && textWidth(longer) > width) {
-      lines.push(line);
-      line = word;
-    } else line = longer;
-  }
-  return line === '' ? lines : [...lines, line];
+  const words = text.trim().replace(/\s+/g, ' ');
+  return words === '' ? [] : wrapper.boxWrap(words, width).split('\n');
 }
