@@ -263,6 +263,17 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisSagaParked",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisCommitStuck: older than 30 seconds'
+    interval: 1m
+    input_series:
+      - series: 'themis_oldest_commit_seconds{job="bad",instance="a"}'
+        values: 0x70 60+60x20
+      - series: 'themis_oldest_commit_seconds{job="ok",instance="b"}'
+        values: 2x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisCommitStuck",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
   - name: 'ThemisUnavailable: all nodes are down'
     interval: 1m
     input_series:

@@ -214,3 +214,10 @@ groups:
         annotations:
           summary: 'A saga of {{ $labels.job }} waits for an operator.'
           runbook: docs/RUNBOOKS.md#themissagaparked
+      - alert: ThemisCommitStuck
+        expr: max by (job) (themis_oldest_commit_seconds) > 30
+        keep_firing_for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A commit of {{ $labels.job }} does not end, and may lock its keys.'
+          runbook: docs/RUNBOOKS.md#themiscommitstuck

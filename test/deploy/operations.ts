@@ -4,13 +4,25 @@
  * followed to a healthy end. An argument selects tests by a pattern of their names.
  */
 import { X509Certificate } from 'node:crypto';
-import { readdirSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { openChannels } from '../../src/api/client/cluster-access.js';
+import { thisMachine } from '../../src/api/client/open-client-store.js';
 import { connect, open } from '../../src/index.js';
+import { Caller } from '../../src/network/frames/index.js';
 import { identityOf } from '../../src/network/security/index.js';
+import { methods } from '../../src/network/session/index.js';
 import { codeOf, inParallel, must } from '../../src/runtime/base/index.js';
 import type { InjectedFaults } from '../../src/runtime/io/index.js';
 import { dayMs, issueFor, nowMs } from '../network/security/certificates.js';
@@ -184,6 +196,31 @@ function ageCertificate(): void {
   writeFileSync(path('node.key'), aged.key);
 }
 
+/** Calls the leader of shard 1 with a node's certificate. */
+async function asNode(call: (caller: Caller) => Promise<unknown>): Promise<void> {
+  const folder = join(site.folder, 'as-node');
+  const from = (name: string) => join(site.demo.certificates, name);
+  for (const name of ['ca.crt', 'node.crt', 'node.key']) {
+    cpSync(from(name), join(folder, name.replace('node', 'tls')));
+  }
+  const machine = thisMachine();
+  const channels = await openChannels(folder, 'any', machine);
+  const dial = (address: string) =>
+    new Caller(channels.client.shared(address).openSession(), machine);
+  const callers = site.demo.endpoints.map(dial);
+  await Promise.any(callers.map(call)).finally(() => {
+    for (const caller of callers) caller.close();
+    return channels.close();
+  });
+}
+
+const strayPart = {
+  home: 99,
+  reads: { keys: [], ranges: [], tracked: null },
+  operations: [],
+  ticket: null,
+};
+
 const incidents: Record<string, Incident> = {
   // First: after the restarts of the others, it fires for a node that flaps.
   ThemisNodeDown: { cause: () => site.stop(3) },
@@ -253,6 +290,13 @@ const incidents: Record<string, Incident> = {
     looksBack: true,
   },
   ThemisSagaParked: parkedSaga(),
+  ThemisCommitStuck: {
+    cause: () => asNode((caller) => caller.call(methods.prepareTracked, 1, 'stray', strayPart)),
+    mend: () => {
+      const ends = [{ transaction: 'stray', isCommitted: false }];
+      return asNode((caller) => caller.call(methods.finishCommits, 1, ends));
+    },
+  },
   ThemisCallsFail: { cause: failCalls, mend: outage.restart, looksBack: true },
 };
 

@@ -7,6 +7,14 @@ const test = 'test/network/confinement/hand-made-calls.test.js';
 
 export const confinementBugs: readonly PlantedBug[] = [
   {
+    name: 'a node stores any reserved key of a client',
+    file: 'src/network/session/client-writes.js',
+    find: `!bytes.includes(reservedKeysStart)`,
+    replace: `true`,
+    test: 'test/simulation/nodes/careless-client.test.js',
+    expects: 'junk under a reserved key is refused on every route, and the shards restart',
+  },
+  {
     name: 'a confined client is served a row that refuses it',
     file: calls,
     find: `rule === 'open' || rule === 'custom'`,

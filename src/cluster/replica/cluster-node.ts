@@ -323,6 +323,14 @@ export class ClusterNode {
     return [...new Set(parts.flatMap(({ findings }) => findings))];
   }
 
+  /** For each shard that the node serves, the age of its oldest unfinished commit. */
+  get commitAges(): { readonly group: number; readonly ms: number }[] {
+    return this.hosts.flatMap(({ group, replica, isServing }) => {
+      if (replica === null || !isServing) return [];
+      return { group, ms: replica.store.transactionShard.participant.oldestMs };
+    });
+  }
+
   get copies(): CopyReport[] {
     return this.hosts.flatMap(({ copies }) => copies);
   }

@@ -143,6 +143,8 @@ function sampleNodes(
   metrics.cacheBytes.set(replicas.reduce((all, one) => all + one.cacheBytes, 0));
   const expiryLagsMs = replicas.map(({ store }) => store.expiries.lagMs);
   metrics.expiryLagSeconds.set(Math.max(0, ...expiryLagsMs) / 1000);
+  const commitAgesMs = nodes.flatMap(({ commitAges }) => commitAges.map(({ ms }) => ms));
+  metrics.oldestCommitSeconds.set(Math.max(0, ...commitAgesMs) / 1000);
   // The nodes of a process share their compute threads, and open side by side.
   metrics.computeQueued.set(most(({ computeQueued }) => computeQueued));
   metrics.recoverySeconds.set(most(({ openMs }) => openMs) / 1000);

@@ -28,11 +28,11 @@ export function coordinatorHandlers(
   coordinator: () => NodeCoordinator,
   calls: ServedCalls,
   drains: Drains | undefined,
-  checkManifest: (manifest: Uint8Array) => void,
+  check: (commit: TransactionCommit) => void,
 ): Handlers {
   const cutAt = (number: number) => calls.resources.get(number, ServedCut);
   const commit = (transaction: TransactionCommit) => {
-    manifestsIn(transaction).forEach(checkManifest);
+    check(transaction);
     const count = transaction.parts.reduce((sum, { operations }) => sum + operations.length, 0);
     const isContended = count > limits.sliceCopiedKeys && calls.share.pace() !== undefined;
     return coordinator().commit(isContended ? { ...transaction, isContended } : transaction);
@@ -93,12 +93,6 @@ export function coordinatorHandlers(
     },
   });
   return { ...handlers, [methods.readCut.number]: readCut };
-}
-
-/** The codec allows a manifest only as the first operation. */
-function manifestsIn({ parts }: TransactionCommit): Uint8Array[] {
-  const first = parts[0]?.operations[0];
-  return first?.type === 'blob' ? [first.value] : [];
 }
 
 /** Invariant: the cut is released once, after `close` or the pin's expiry and the reads in flight. */

@@ -21,6 +21,7 @@ import {
   checkedQuestion,
   type Observable,
 } from '../../runtime/slo/index.js';
+import { isReserved } from '../../storage/state/index.js';
 import type {
   ArchiveProgress,
   ComparisonRequest,
@@ -33,16 +34,19 @@ import type {
   ShardComparison,
   ShardService,
   StaleValue,
+  TransactionCommit,
 } from '../../store/contract/index.js';
 import { checkedErasureRequest } from '../../store/contract/index.js';
 import type { SnapshotPins } from '../../store/scans/index.js';
 import { Answerer, type Handlers } from '../frames/index.js';
 import type { CallPolicy, ClientShares } from '../resilience/index.js';
 import type { CertificateIdentity } from '../security/index.js';
+import { operationTargets } from './calls/arguments.js';
 import { handlersOf } from './calls/binding.js';
 import { checkingManifests, checkManifest } from './calls/manifest-check.js';
 import { methodOf, methods } from './calls/table.js';
 import { ClientLeases } from './client-leases.js';
+import { checkClientCall, checkClientTargets } from './client-writes.js';
 import { ConfinedCalls } from './confined-calls.js';
 import type { ConfinedOwners } from './confined-owners.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
@@ -151,18 +155,22 @@ export class ServedNode {
       isIdle,
     );
     if (guard.client || admit === undefined) admission.limitAs(guard.client ?? client);
-    const handlers = this.#handlersOf(calls, guard, confined);
+    let isClient = Boolean(guard.client);
+    const handlers = this.#handlersOf(calls, guard, confined, () => isClient);
     const answerer: Answerer = new Answerer(port, {
       timers: this.#deps.timers,
       greeting: nodeGreeting(identity()),
       greeted: (greeting) => {
-        if (!guard.client && greeting !== null) admission.relayedFor(greeting.rest().toString());
+        if (isClient || greeting === null) return;
+        isClient = true;
+        admission.relayedFor(greeting.rest().toString());
       },
       serve: (method, body) => {
         const handler = handlers[method];
         if (handler === undefined) throw unknownCall(method);
         admit?.();
         check.check(method, body);
+        if (isClient) checkClientCall(must(methodOf(method), 'it has a row'), body);
         const meter = this.#deps.meter?.();
         if (meter !== undefined) meter.client = client;
         try {
@@ -206,7 +214,12 @@ export class ServedNode {
     this.leases.close();
   }
 
-  #handlersOf(calls: ServedCalls, guard: SessionGuard, confined?: ConfinedCalls): Handlers {
+  #handlersOf(
+    calls: ServedCalls,
+    guard: SessionGuard,
+    confined: ConfinedCalls | undefined,
+    isClient: () => boolean,
+  ): Handlers {
     const { engine, coordinator, timers } = this.#deps;
     const share = () => calls.share;
     const values = () => engine().largeValues.values;
@@ -216,11 +229,21 @@ export class ServedNode {
       const { kernel } = engine();
       if (kernel !== undefined) checkManifest(kernel, manifest);
     };
+    const checkCommit = ({ parts }: TransactionCommit): void => {
+      // The codec allows a manifest only as the first operation.
+      const first = parts[0]?.operations[0];
+      if (first?.type === 'blob') check(first.value);
+      if (!isClient()) return;
+      const reserved = parts.flatMap(({ operations }) =>
+        operations.filter(({ key }) => isReserved(key)),
+      );
+      checkClientTargets(operationTargets(reserved));
+    };
     const all: Handlers = {
       ...calls.handlers(),
       ...shardHandlers(serviceAt, calls, guard.caller),
       ...joinHandlers(serviceAt, (key) => this.#getStale(key), calls),
-      ...coordinatorHandlers(coordinator, calls, this.#deps.drains, check),
+      ...coordinatorHandlers(coordinator, calls, this.#deps.drains, checkCommit),
       ...clusterValueHandlers(
         () => confined?.values(values()) ?? values(),
         calls.resources,

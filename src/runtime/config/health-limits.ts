@@ -35,6 +35,8 @@ export const reportsApartMs = 250;
 export const leaderChangeMs = 2_000;
 /** A shard whose waiting writes have seen no commit for so long counts as not writable. */
 export const writeStallMs = 3_000;
+/** A commit that is unfinished for so long is a finding. Shards end an abandoned one in seconds. */
+export const stuckCommitMs = 30_000;
 /** A replica has caught up when it has all that its leader had committed this long ago. */
 export const caughtUpMs = 2_500;
 /** A replica has fallen behind when it lacks an entry that was committed this long ago. */

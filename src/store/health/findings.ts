@@ -1,6 +1,8 @@
 /** The findings that nodes report. They are data, so that those of several nodes can be joined. */
+
+import { limits } from '../../runtime/config/index.js';
 import type { ReportedFinding } from '../contract/index.js';
-import { named } from './words.js';
+import { groupsName, named } from './words.js';
 
 export function asFinding(text: string): ReportedFinding {
   return { kind: 'sentence', text };
@@ -18,4 +20,11 @@ export function joinShared(findings: readonly ReportedFinding[]): ReportedFindin
 
 export function findingSentence(one: ReportedFinding): string {
   return one.kind === 'sentence' ? one.text : `${named('Node', one.nodes)}: ${one.problem}`;
+}
+
+export function stuckCommitsText(groups: readonly number[]): string {
+  return (
+    `A commit in ${groupsName(groups)} has been unfinished for over ${limits.stuckCommitMs / 1000} s, ` +
+    'and may lock its keys: see themis transaction list.'
+  );
 }

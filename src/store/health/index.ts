@@ -6,7 +6,7 @@
 export { caveatsOf, inMemoryOnly } from './caveats.js';
 export { differenceText } from './difference-text.js';
 export { durabilityOf } from './durability.js';
-export { asFinding, findingSentence } from './findings.js';
+export { asFinding, findingSentence, stuckCommitsText } from './findings.js';
 export { judge, verdictCodes } from './judge.js';
 export { notServingYet } from './node-health.js';
 export { withoutNode } from './without-node.js';

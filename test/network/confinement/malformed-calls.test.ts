@@ -157,7 +157,6 @@ test('no body of any row harms a node: shop', async () => {
   }
 });
 
-// No puts from here on: a well-formed prepare of a plain client may lock all keys for minutes.
 test('no body of any row harms a node: admin', async () => {
   await sendAll('admin', rows);
   await checkServes([1, 2, 3]);

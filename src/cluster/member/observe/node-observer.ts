@@ -29,7 +29,12 @@ import {
   scrapeText,
   unjudgedNode,
 } from '../../../store/core/index.js';
-import { asFinding, findingSentence, notServingYet } from '../../../store/health/index.js';
+import {
+  asFinding,
+  findingSentence,
+  notServingYet,
+  stuckCommitsText,
+} from '../../../store/health/index.js';
 import type { ReplicaSummary } from '../../replica/index.js';
 import { addressesOf, placedGroups } from '../directory/known-nodes.js';
 import { type NodeContext, notServing } from '../directory/node-context.js';
@@ -132,7 +137,7 @@ export class NodeObserver {
     const { count, losses } = engine?.largeValues.fragments ?? {};
     const disk = [engine?.logState, engine?.isDiskFull, count, losses];
     const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
-    return [...disk, ...peers, ...this.#security()].join();
+    return [...disk, ...peers, ...this.#security(), ...this.#stuckCommits()].join();
   }
 
   start(): void {
@@ -479,7 +484,7 @@ export class NodeObserver {
 
   #problems(ofArchive: string | null | undefined): ReportedFinding[] {
     const { environment, engine, comparisons } = this.#node;
-    const own = [...this.#findings(), ...comparisons.findings];
+    const own = [...this.#findings(), ...comparisons.findings, ...this.#stuckCommits()];
     if (this.restore === 'led') own.push('A restore is unfinished; wait, or run it again.');
     const elections = engine?.running?.losses.finding(environment.clock.monotonicMs());
     const shortages = environment.links.shares?.shortages() ?? [];
@@ -488,6 +493,12 @@ export class NodeObserver {
       problem ? ({ kind: 'shared', nodes: [this.#self], problem } as const) : [],
     );
     return [...own.map(asFinding), ...shared];
+  }
+
+  #stuckCommits(): string[] {
+    const ages = this.#node.engine?.node.commitAges ?? [];
+    const stuck = ages.flatMap(({ group, ms }) => (ms >= limits.stuckCommitMs ? group : []));
+    return stuck.length === 0 ? [] : [stuckCommitsText(stuck)];
   }
 
   #findings(): string[] {

@@ -39,7 +39,13 @@ import * as tracked from './tracked-read-codecs.js';
  * has the `use` of a read.
  */
 export type CallTarget =
-  | { readonly kind: 'key'; readonly key: Uint8Array; readonly use?: 'read' | 'delete' }
+  /** Only a put has a `value`. */
+  | {
+      readonly kind: 'key';
+      readonly key: Uint8Array;
+      readonly use?: 'read' | 'delete';
+      readonly value?: Uint8Array;
+    }
   /** `{}` is all keys. Only a span has a `use`; it includes the end of the range that was read. */
   | { readonly kind: 'range'; readonly range: KeyRange; readonly use?: 'read' }
   /** Not a key, but shared by all connections. `name` is as the caller sent it, unchecked. */
@@ -72,6 +78,7 @@ function withManifests<T, Written>(one: Argument<T, Written>): Argument<T, Writt
 const keyTarget = (key: Uint8Array): CallTarget => ({ kind: 'key', key });
 const rangeTarget = (range: KeyRange): CallTarget => ({ kind: 'range', range });
 const readTarget = (key: Uint8Array): CallTarget => ({ kind: 'key', key, use: 'read' });
+const deleteTarget = (key: Uint8Array): CallTarget => ({ kind: 'key', key, use: 'delete' });
 const spanTarget = (span: KeySpan): CallTarget => {
   return { kind: 'range', range: rangeOf(span), use: 'read' };
 };
@@ -81,10 +88,11 @@ function named(kind: SharedKind, name: unknown): CallTarget[] {
   return name === null || name === undefined ? [] : [{ kind, name }];
 }
 
-function operationTargets(operations: readonly WriteOperation[]): CallTarget[] {
+export function operationTargets(operations: readonly WriteOperation[]): CallTarget[] {
   return operations.flatMap((one): CallTarget[] => {
-    if (one.type === 'del') return [{ kind: 'key', key: one.key, use: 'delete' }];
-    return [keyTarget(one.key), ...named('manifest', one.type === 'blob' ? one.value : null)];
+    if (one.type === 'del') return [deleteTarget(one.key)];
+    const { type, key, value } = one;
+    return [{ kind: 'key', key, value }, ...named('manifest', type === 'blob' ? value : null)];
   });
 }
 
@@ -137,7 +145,7 @@ export const range = argument(c.range, (one) => [rangeTarget(one)]);
 export const rangeOrAll = argument(orNull(c.range), (one) => [rangeTarget(one ?? {})]);
 export const keysAfter = argument(orNull(bytes), (gt) => [rangeTarget(gt === null ? {} : { gt })]);
 export const rangeOrKeys = argument(c.rangeOrKeys, (what) => {
-  return Array.isArray(what) ? what.map(keyTarget) : [rangeTarget(what as KeyRange)];
+  return Array.isArray(what) ? what.map(deleteTarget) : [rangeTarget(what as KeyRange)];
 });
 
 // Requests with keys and ranges inside.
@@ -171,9 +179,9 @@ export const commandNumber = argument(commands.commandNumber, ({ session, name }
   return [...named('writeSession', session), ...named('transaction', name)];
 });
 export const command = argument(commands.command, ({ steps }) => {
-  return steps.map(({ type, key }): CallTarget => {
-    if (type === 'put' || type === 'add') return keyTarget(key);
-    return type === 'del' ? { kind: 'key', key, use: 'delete' } : readTarget(key);
+  return steps.flatMap((step) => {
+    if (step.type === 'put' || step.type === 'del') return operationTargets([step]);
+    return step.type === 'add' ? keyTarget(step.key) : readTarget(step.key);
   });
 });
 export const earlierCommand = argument(commands.earlierCommand, (one) => {

@@ -306,7 +306,7 @@ export const methods = {
   /** See Cut. The resource is a cut or a cursor. */
   mustMove: row(135, read.open, [resource], c.yesOrNo, usesPin),
 
-  // Commits: see NodeCoordinator and ShardCommits.
+  // Commits: see NodeCoordinator and ShardCommits. Only nodes run their steps.
   commit: row(125, both.custom, [a.transactionCommit], t.commitFailure, commits),
   commitUnderBallot: row(139, both.custom, [a.commitUnderBallot], t.commitFailure, commits),
   commitForVersion: row(161, both.custom, [a.commitForVersion], t.commitVersion, commits),
@@ -318,7 +318,7 @@ export const methods = {
   checkTracked: row(121, read.inside, [shard, a.reads], done, {
     binds: 'commits.checkReads',
   }),
-  prepareTracked: row(122, both.refused, [shard, a.newTransaction, a.commitRequest], done, {
+  prepareTracked: row(122, node, [shard, a.newTransaction, a.commitRequest], done, {
     ...changes,
     binds: 'commits.prepare',
   }),
@@ -330,19 +330,19 @@ export const methods = {
     ...changes,
     binds: 'commits.leaveTurn',
   }),
-  outlastExpiries: row(134, both.refused, [shard, a.heldExpiries], done, {
+  outlastExpiries: row(134, node, [shard, a.heldExpiries], done, {
     ...changes,
     binds: 'commits.outlast',
   }),
-  decideCommit: row(74, both.refused, [shard, a.transaction, shards], done, {
+  decideCommit: row(74, node, [shard, a.transaction, shards], done, {
     ...writes,
     binds: 'commits.decide',
   }),
-  stageCommit: row(78, both.refused, [shard, a.transaction, shard, shards], done, {
+  stageCommit: row(78, node, [shard, a.transaction, shard, shards], done, {
     ...writes,
     binds: 'commits.stage',
   }),
-  forgetCommit: row(75, both.refused, [shard, a.transaction], done, {
+  forgetCommit: row(75, node, [shard, a.transaction], done, {
     ...changes,
     binds: 'commits.forget',
   }),
@@ -350,24 +350,18 @@ export const methods = {
     ...changes,
     binds: 'commits.areCommitted',
   }),
-  areStaged: row(83, both.refused, [shard, a.transactions], flags, {
+  areStaged: row(83, node, [shard, a.transactions], flags, {
     ...changes,
     binds: 'commits.areStaged',
   }),
-  finishCommits: row(84, both.refused, [shard, a.partEnds], done, {
+  finishCommits: row(84, node, [shard, a.partEnds], done, {
     ...changes,
     binds: 'commits.finishAll',
   }),
-  askVoter: row(
-    80,
-    both.refused,
-    [shard, a.transaction, plain(votingMessage)],
-    answerOf(votingAnswer),
-    {
-      ...changes,
-      binds: 'commits.ask',
-    },
-  ),
+  askVoter: row(80, node, [shard, a.transaction, plain(votingMessage)], answerOf(votingAnswer), {
+    ...changes,
+    binds: 'commits.ask',
+  }),
   unfinishedCommits: row(76, read.custom, [shard, a.partsWanted], parts, {
     binds: 'commits.parts',
   }),
@@ -388,7 +382,7 @@ export const methods = {
   checkReads: row(72, read.refused, [shard, a.untrackedReads], done, {
     binds: 'earlierCommits.checkReads',
   }),
-  prepareCommit: row(73, both.refused, [shard, a.newTransaction, a.untrackedRequest], done, {
+  prepareCommit: row(73, node, [shard, a.newTransaction, a.untrackedRequest], done, {
     ...changes,
     binds: 'earlierCommits.prepare',
   }),
@@ -396,11 +390,11 @@ export const methods = {
     ...changes,
     binds: 'earlierCommits.areCommitted',
   }),
-  isStaged: row(79, both.refused, [shard, a.lastTransactions], flags, {
+  isStaged: row(79, node, [shard, a.lastTransactions], flags, {
     ...changes,
     binds: 'earlierCommits.areStaged',
   }),
-  finishCommit: row(71, both.refused, [shard, a.lastPartEnds], done, {
+  finishCommit: row(71, node, [shard, a.lastPartEnds], done, {
     ...changes,
     binds: 'earlierCommits.finishAll',
   }),

@@ -169,6 +169,15 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return this.#parts.size + this.#voting.open;
   }
 
+  /** The age of the oldest part, without the extra time of a long commit; 0 without parts. */
+  get oldestMs(): number {
+    let sinceMs = this.#voting.oldestSinceMs;
+    for (const { begunMs, lock } of this.#parts.values()) {
+      sinceMs = Math.min(sinceMs, begunMs + lock.graceMs);
+    }
+    return Math.max(0, this.#deps.nowMs() - sinceMs);
+  }
+
   /**
    * Proposes the pending writes of this tick. Returns false while a part is an orphan: its writes
    * may be applied here at another time than in the other shards, so a cut could see only some of

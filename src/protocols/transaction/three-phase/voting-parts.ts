@@ -130,6 +130,12 @@ export class VotingParts {
     return this.#parts.size;
   }
 
+  /** When the extra time of the oldest part ends, or when it began; infinite without parts. */
+  get oldestSinceMs(): number {
+    const times = this.#parts.values().map(({ sinceMs, lock }) => sinceMs + (lock?.graceMs ?? 0));
+    return times.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
+  }
+
   /** Parts that have their lock. It visits every part. */
   get prepared(): number {
     let count = 0;

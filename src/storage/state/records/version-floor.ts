@@ -49,6 +49,13 @@ export function eraOf(record: Uint8Array | undefined): number {
   return hasEra ? readU64(viewOf(record), eraOffset) : 0;
 }
 
+/** Whether the bytes are a record that leaves room for the versions of a log. */
+export function isFloorRecord(record: Uint8Array): boolean {
+  if (record.length < eraOffset) return false;
+  const { floor, reach, setMs } = decode(record);
+  return [floor + Math.max(reach, logIndexesMax), setMs, eraOf(record)].every(Number.isSafeInteger);
+}
+
 export interface FloorTarget {
   /** The target store's existing record; its versions must not decrease either. */
   readonly record: Uint8Array | undefined;

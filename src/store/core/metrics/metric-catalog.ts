@@ -116,6 +116,10 @@ function defineBacklogs(gauge: (name: string, help: string) => Gauge) {
       'themis_state_apply_lag_operations',
       'Operations acknowledged and not yet applied to LevelDB.',
     ),
+    oldestCommitSeconds: gauge(
+      'themis_oldest_commit_seconds',
+      'Age of the oldest unfinished commit over several shards, without the time of a long commit.',
+    ),
     expiryLagSeconds: gauge(
       'themis_expiry_lag_seconds',
       'Time since the expiry of the oldest value that waits for its deletion.',
