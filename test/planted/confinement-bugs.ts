@@ -7,6 +7,14 @@ const test = 'test/network/confinement/hand-made-calls.test.js';
 
 export const confinementBugs: readonly PlantedBug[] = [
   {
+    name: 'a watch of gRPC reserves no memory for its answer',
+    file: 'src/network/rpc/server/method.js',
+    find: `await call.reserve(bytesOfAnswer(response));`,
+    replace: ``,
+    test: 'test/api/server/shared-resources.test.js',
+    expects: 'one put for many watches is encoded once, and sent within the memory of answers',
+  },
+  {
     name: 'a node stores any reserved key of a client',
     file: 'src/network/session/client-writes.js',
     find: `!bytes.includes(reservedKeysStart)`,

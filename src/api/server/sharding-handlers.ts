@@ -5,9 +5,10 @@ import { peerText, type RequestedWrite, type ShardingHandlers } from '../../netw
 import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
-import { valueOfKey } from '../../storage/blob/index.js';
+import { lengthOf, valueOfKey } from '../../storage/blob/index.js';
 import { ownRange } from '../../storage/state/index.js';
 import { PinnedCursor } from '../../store/scans/index.js';
+import type { WatchSince } from '../../store/watch/index.js';
 import { writeOnce } from './idempotent-write.js';
 import { commitRequested, incrementHandler } from './requested-commits.js';
 import { checkedKey, writesOf } from './requested-writes.js';
@@ -29,11 +30,13 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
   const leaders = new WatchedLeaders(timers);
   return {
     put: (value) => write([{ operation: { $case: 'put', value } }], value.idempotencyKey),
-    get: async ({ key, maxStalenessMs }) => {
+    get: async ({ key, maxStalenessMs }, call) => {
       checkedKey(key);
-      const found =
-        maxStalenessMs === 0 ? store().get(key) : store().getWithin(key, maxStalenessMs);
-      return { value: await found };
+      return call.readAnswer(async () => {
+        const found =
+          maxStalenessMs === 0 ? store().get(key) : store().getWithin(key, maxStalenessMs);
+        return { value: await found };
+      });
     },
     delete: ({ key: value, idempotencyKey }) => {
       return write([{ operation: { $case: 'delete', value } }], idempotencyKey);
@@ -41,13 +44,16 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     increment: incrementHandler(store, clock),
     batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
     commit: (request) => commitRequested(store(), request, clock),
-    watch: (request, { signal }) => {
+    watch: (request, call) => {
       const [{ watches }, keys] = [store(), rangeOf(request.range)];
       const logs = must(watches.logs, 'a node reads the logs itself');
       const follow = (lost: () => void) => leaders.follow(logs, keys, lost);
-      return watchAnswers((since) => watches.open(keys, since), request, timers, signal, follow);
+      const reserve = (bytes: number) => call.reserve(bytes);
+      const open = (since: WatchSince) => watches.open(keys, { ...since, reserve });
+      return watchAnswers(open, request, timers, call.signal, follow);
     },
-    scan: async function* ({ range, limit, reverse }, { peer }) {
+    scan: async function* ({ range, limit, reverse }, call) {
+      const { peer } = call;
       const holding = peer.share.take('snapshots');
       let opened: PinnedCursor | undefined;
       try {
@@ -62,14 +68,16 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
           let entries: { key: Buffer; value: Buffer }[] = [];
           let bytes = 0;
           for (const [key, value] of page) {
-            const whole = isBytes(value)
-              ? value
-              : await cursor.use(() => valueOfKey(key, store().whole(value)));
+            const length = isBytes(value) ? value.length : lengthOf(value.manifest);
             // A large entry gets a message of its own: if `Get` can return it, a scan can, too.
-            if (entries.length > 0 && bytes + key.length + whole.length > pageBytes) {
+            if (entries.length > 0 && bytes + key.length + length > pageBytes) {
               yield { entries };
               [entries, bytes] = [[], 0];
             }
+            if (!isBytes(value)) await call.reserve(Math.max(length, pageBytes));
+            const whole = isBytes(value)
+              ? value
+              : await cursor.use(() => valueOfKey(key, store().whole(value)));
             entries.push({ key: bufferOf(key), value: bufferOf(whole) });
             bytes += key.length + whole.length;
           }

@@ -14,7 +14,7 @@ import { checkCount, checkedKey, writesOf } from './requested-writes.js';
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function transactionHandlers(store: () => RoutedStore, clock: Clock): TransactionHandlers {
   return {
-    read: async ({ keys }) => {
+    read: async ({ keys }, call) => {
       checkCount('keys', keys.length);
       keys.forEach(checkedKey);
       const run = async (attempt: Attempt) => {
@@ -22,7 +22,8 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
         const versions = await Promise.all(keys.map((key) => attempt.versionOf(key)));
         return versions.map((version, at) => ({ value: values[at], version }));
       };
-      const values = await store().transactions.run(readingWork(run), defaultBudget);
+      const read = () => store().transactions.run(readingWork(run), defaultBudget);
+      const values = await call.readAnswer(read);
       const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
       if (bytes <= limits.valueBytesMax) return { values };
       const message = `The values have ${bytes} bytes; one answer takes ${limits.valueBytesMax}.`;

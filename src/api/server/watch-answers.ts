@@ -4,7 +4,7 @@ import type { ShardingHandlers } from '../../network/rpc/index.js';
 import { bufferOf, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
-import type { CommitStream, WatchSince } from '../../store/watch/index.js';
+import type { CommitStream, RawCommit, WatchSince } from '../../store/watch/index.js';
 
 export async function* watchAnswers(
   open: (since: WatchSince) => CommitStream,
@@ -52,13 +52,7 @@ export async function* watchAnswers(
       const commit = await next;
       if (commit === null) break;
       position = commit.position;
-      const changes = commit.changes.map((change) => ({
-        key: bufferOf(change.key),
-        value:
-          change.type === 'put' && !keysOnly ? change.value && bufferOf(change.value) : undefined,
-        isDeleted: change.type === 'del',
-      }));
-      yield { ...commit, changes };
+      yield answerOf(commit, keysOnly === true);
     }
     throw new ThemisError('THEMIS_UNAVAILABLE', `${why}; go on watching at another node.`);
   } finally {
@@ -66,4 +60,29 @@ export async function* watchAnswers(
     timer.cancel();
     stream.close();
   }
+}
+
+type WatchAnswer = ReturnType<ShardingHandlers['watch']> extends AsyncIterable<infer T> ? T : never;
+
+/** The last answer with values that began with a change. Watches of one key share the change. */
+const answers = new WeakMap<object, { readonly commit: RawCommit; readonly answer: WatchAnswer }>();
+
+/** Watches with the same commit and position get one object, which is encoded once. */
+function answerOf(commit: RawCommit, keysOnly: boolean): WatchAnswer {
+  const [first = commit] = commit.changes;
+  const known = keysOnly ? undefined : answers.get(first);
+  if (known !== undefined && isSame(known.commit, commit)) return known.answer;
+  const changes = commit.changes.map((change) => ({
+    key: bufferOf(change.key),
+    value: change.type === 'put' && !keysOnly ? change.value && bufferOf(change.value) : undefined,
+    isDeleted: change.type === 'del',
+  }));
+  const answer = { ...commit, changes };
+  if (!keysOnly) answers.set(first, { commit, answer });
+  return answer;
+}
+
+function isSame(one: RawCommit, { position, version, changes }: RawCommit): boolean {
+  if (one.position !== position || one.version !== version) return false;
+  return one.changes.length === changes.length && changes.every((c, at) => c === one.changes[at]);
 }

@@ -63,6 +63,13 @@ export const sharedResources = {
   },
   /** Single calls of gRPC, which wait in the write sessions of the node's router. */
   requests: { what: 'bytes of gRPC requests', ...within(limits.writersWaitingBytesMax), code },
+  /** Gets, scans and watches of gRPC, from before an answer is made until it is sent or stalls. */
+  answers: {
+    what: 'bytes of gRPC answers',
+    ...within(limits.rpcAnswerBytesMax, 8),
+    code,
+    waitingMax: limits.rpcCallsMax,
+  },
   /** Gets, scans and watches of gRPC whose client has stopped reading. The node resets them. */
   unreadAnswers: {
     what: 'bytes of unread gRPC answers',

@@ -1,5 +1,5 @@
 /** One call as the connection carries it: messages each way, and a status at the end. */
-import type { ClientShare } from '../resilience/index.js';
+import type { ClientShare, ShareHolding } from '../resilience/index.js';
 import type { Confinement, Right } from '../security/index.js';
 
 /** The other end of a connection. */
@@ -47,8 +47,11 @@ export interface ServerStream {
   carriesFrames: boolean;
   /** Notifies the client that its call was accepted, before the first message. */
   accept(): void;
-  /** False when the caller should wait for `drained`. The bytes must not change any more. */
-  send(message: Uint8Array): boolean;
+  /**
+   * False when the caller should wait for `drained`. The bytes must not change any more. The stream
+   * releases `memory`, which was reserved for the message.
+   */
+  send(message: Uint8Array, memory?: ShareHolding): boolean;
   /** Ends the call after the messages already sent. */
   finish(status: CallStatus): void;
   /** Applies backpressure until `resume`; messages in flight may still arrive. */

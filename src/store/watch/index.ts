@@ -25,7 +25,7 @@ export {
   putsLarge,
   unpackPage,
 } from './change-page.js';
-export type { CommitStream } from './change-stream.js';
+export type { CommitStream, RawCommit } from './change-stream.js';
 export { SpanIndex } from './span-index.js';
 export type { RawChange } from './subscription.js';
 export {

@@ -75,6 +75,8 @@ export interface FilledStreamDeps {
   readonly values: WatchedValues;
   /** Most bytes of large values in one commit. */
   readonly bytesMax: number;
+  /** Waits for memory before the large values of a commit are read. */
+  readonly reserve?: ((bytes: number) => Promise<void> | null) | undefined;
   readonly timers: Timers;
   readonly isOpen: () => boolean;
 }
@@ -140,6 +142,8 @@ export class FilledStream implements CommitStream {
       .filter(isLarge)
       .reduce((sum, { large }) => sum + lengthOf(large.manifest), 0);
     if (bytes > bytesMax) throw valuesTooLarge(bytes, bytesMax);
+    const room = this.#deps.reserve?.(bytes);
+    if (room) await room;
     const filled: RawChange[] = [];
     for (const change of changes) {
       if (!this.#isWanted()) return null;

@@ -18,7 +18,7 @@ import {
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 import {
-  FilledStream,
+  FilledStream, type FilledStreamDeps,
   type HistoryKeeper,
   type WatchedStore,
   WatchedValues,
@@ -33,6 +33,8 @@ export interface WatchSince {
   readonly isOrdered?: boolean;
   /** Most bytes of large values in a commit. Without it, the stream reads no large value. */
   readonly largeBytesMax?: number | undefined;
+  /** See FilledStreamDeps. */
+  readonly reserve?: FilledStreamDeps['reserve'];
   /** The watch of a module, which saves no position and can start again after a gap. */
   readonly needsNoHistory?: boolean;
 }
@@ -131,6 +133,7 @@ export class Watches implements StoreWatches {
       stream,
       values: this.#values,
       bytesMax,
+      reserve: since.reserve,
       timers,
       isOpen: this.#isOpen,
     });

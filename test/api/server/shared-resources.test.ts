@@ -1,7 +1,11 @@
 /** For each shared resource of a node, one client takes all it can, and another is still served. */
 // real-time: clients exhaust real TLS connections and HTTP/2 windows
 import { randomBytes } from 'node:crypto';
-import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
+import { type ClientHttp2Session, connect as connectHttp2, constants, type Settings } from 'node:http2';
+import { once } from 'node:events';
+import { mock } from 'node:test';
+import { GrpcStream } from '../../../src/network/rpc/server/grpc-stream.js';
+import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
 import { connect as connectTcp } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -24,6 +28,7 @@ import { methods } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
 import { nodeRuntime } from '../../../src/runtime/io/index.js';
+import { eventually } from '../../deploy/eventually.js';
 import { opening, record } from '../../network/rpc/records-by-hand.js';
 import { client, issueFor, TestFolder } from '../../network/security/certificates.js';
 import { until } from '../../promises/trial.js';
@@ -99,7 +104,7 @@ class Client {
 
   /** Gets `key` by gRPC, with a window of 0 for the answer. Rejects when the node resets the call. */
   getUnread(): Promise<never> {
-    this.#unreading ??= this.#connectUnreading();
+    this.#unreading ??= this.#connectHttp2({ initialWindowSize: 0 });
     const path = `/${sharding.fullName}/Get`;
     const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
     const stream = this.#unreading.request(headers).on('error', ignore);
@@ -112,12 +117,26 @@ class Client {
     });
   }
 
-  #connectUnreading(): ClientHttp2Session {
+  /** Opens gRPC watches of all keys. Each returned function gives the bytes that one has received. */
+  watches(count: number): Promise<(() => number)[]> {
+    const session = this.#connectHttp2({});
+    const path = `/${sharding.fullName}/Watch`;
+    const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
+    const open = async () => {
+      let bytes = 0;
+      const stream = session.request(headers).on('error', ignore);
+      stream.on('data', ({ length }) => (bytes += length)).end(Buffer.alloc(5));
+      await once(stream, 'data');
+      return () => bytes;
+    };
+    return Promise.all(Array.from({ length: count }, open));
+  }
+
+  #connectHttp2(settings: Settings): ClientHttp2Session {
     const url = new URL(`https://${this.#address}`);
     const socket = new ClientTls(this.#certificates).connect(this.#address, (tls) =>
       encrypt(connectTcp(Number(url.port), url.hostname), this.#address, tls),
     );
-    const settings = { initialWindowSize: 0 };
     const session = connectHttp2(url, { createConnection: () => socket, settings });
     this.#ends.push(() => session.destroy());
     return session.on('error', ignore);
@@ -174,8 +193,8 @@ async function beginRead(client: Client): Promise<unknown> {
 
 const wholeValue = [Buffer.alloc(KiB), Buffer.alloc(0)];
 
-/** node-load.test.ts and striped-value.test.ts have the rows that need virtual time. */
-const uses: Record<Exclude<ResourceName, 'load' | 'stripeReads'>, Use> = {
+/** node-load.test.ts and striped-value.test.ts have two rows, and `answers` has a test below. */
+const uses: Record<Exclude<ResourceName, 'load' | 'stripeReads' | 'answers'>, Use> = {
   connections: { take: (client) => statusOf(client.channel()), isDirect: true },
   calls: { take: (client) => client.newSession().call(methods.wallClock), isDirect: true },
   unfinishedMessages: {
@@ -315,6 +334,44 @@ for (const [name, row] of Object.entries(uses) as [keyof typeof uses, Use][]) {
     });
   });
 }
+
+test('one put for many watches is encoded once, and sent within the memory of answers', async () => {
+  const amount = 101 * KiB;
+  await withNode('answers', amount, async ({ connect }) => {
+    const [heavy, light] = [await connect('heavy'), await connect('light')];
+    const watches = await heavy.watches(10 * limit);
+    const sent = mock.method(GrpcStream.prototype, 'send');
+    const added = mock.method(ResourceLedger.prototype, 'add');
+    try {
+      await putByGrpc(light);
+      await until('each watch has the value', () => watches.every((bytes) => bytes() > 100 * KiB));
+      const messages = sent.mock.calls.map((call) => call.arguments[0]);
+      assert.is(new Set(messages.filter(({ length }) => length > KiB)).size, 1);
+      const amounts = added.mock.calls.flatMap(({ arguments: [who, bytes] }) => {
+        return who.includes('heavy') && Math.abs(bytes) > KiB ? bytes : [];
+      });
+      let held = 0;
+      const peak = Math.max(...amounts.map((bytes) => (held += bytes)));
+      assert.is(amounts.filter((bytes) => bytes > 0).length, watches.length);
+      assert.ok(peak <= limit * amount, `${peak} bytes at once`);
+    } finally {
+      mock.restoreAll();
+    }
+  });
+});
+
+test('gets that wait for the memory of answers are served, also beside unread ones', async () => {
+  await withNode('answers', 101 * KiB, async ({ connect, findings }) => {
+    const heavy = await connect('heavy');
+    await putByGrpc(heavy);
+    for (let at = 0; at < 2 * limit; at++) heavy.getUnread().catch(ignore);
+    const finding = /bytes of gRPC answers run short; client heavy of shop holds most/;
+    await eventually(async () => assert.match(await findings(), finding));
+    const get = () => heavy.channel().call(sharding, sharding.methods.get, { key, maxStalenessMs: 0 }, inTime);
+    const answers = await Promise.all([get(), get()]);
+    assert.equal(answers.map(({ value }) => value?.length), [100 * KiB, 100 * KiB]);
+  });
+});
 
 test('the node takes back the oldest snapshots of the client that holds most', async () => {
   await withNode('snapshots', 1, async ({ connect }) => {

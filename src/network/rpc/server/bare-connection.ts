@@ -161,7 +161,9 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
       messageBytesMax: limits.rpcMessageBytesMax,
       carriesFrames: false,
       accept: () => isOpen() && this.#write(recordKinds.accepted),
-      send: (message) => {
+      send: (message, memory) => {
+        // A connection has one call, and the writer bounds its bytes.
+        memory?.release();
         if (!isOpen()) return false;
         if (stream.carriesFrames) return this.#writeFrame(message);
         return this.#write(recordKinds.message, message);

@@ -40,7 +40,9 @@ export class GrpcStream implements ServerStream {
   #waitingBytesMax = limits.rpcListWaitingBytesMax;
   /** One function for each chunk since the last whole message. */
   readonly #freePartial: (() => void)[] = [];
-  /** Runs while many bytes wait, and none of them leaves. */
+  /** The memory of the waiting messages. `#unread` replaces it when the call stalls. */
+  readonly #reserved = new Set<ShareHolding>();
+  /** Runs while many or reserved bytes wait, and none of them leaves. */
   #stallTimer: TimerHandle | null = null;
   /** The waiting bytes of a stalled call. They outlast `finish`. */
   #unread: ShareHolding | null = null;
@@ -59,7 +61,7 @@ export class GrpcStream implements ServerStream {
     this.#deps = deps;
     deps.streams.add(this);
     stream.on('data', ({ length }) => this.#guarded(() => this.#reserve(length)));
-    stream.on('close', () => this.#endStall());
+    stream.on('close', () => this.#releaseAnswers());
     call.start({
       onReceiveMetadata: () => undefined,
       onReceiveMessage: (message) => this.#guarded(() => this.#take(message)),
@@ -74,13 +76,18 @@ export class GrpcStream implements ServerStream {
     this.#call.sendMetadata(new Metadata());
   }
 
-  send(sent: Uint8Array): boolean {
-    if (this.#hasEnded) return false;
+  send(sent: Uint8Array, memory?: ShareHolding): boolean {
+    if (this.#hasEnded || this.#stream.destroyed) {
+      memory?.release();
+      return false;
+    }
+    if (memory !== undefined) this.#reserved.add(memory);
     const message = this.carriesFrames ? encodeBytesMessage([sent]) : sent;
     const bytes = headBytes + message.length;
     this.#waitingBytes += bytes;
     this.#call.sendMessage(message, () => {
       this.#waitingBytes -= bytes;
+      if (memory !== undefined && this.#reserved.delete(memory)) memory.release();
       this.#endStall();
       this.#watchStall();
       if (!this.#isAwaited || this.#waitingBytes >= this.#waitingBytesMax / 2) return;
@@ -124,13 +131,13 @@ export class GrpcStream implements ServerStream {
 
   /** A session bounds its own answers, and must survive a pause of its client. */
   #watchStall(): void {
-    if (this.#waitingBytes < limits.rpcStalledBytesMin || this.carriesFrames) return;
-    if (this.#stream.destroyed) return;
+    const isCounted = this.#reserved.size > 0 || this.#waitingBytes >= limits.rpcStalledBytesMin;
+    if (!isCounted || this.carriesFrames || this.#stream.destroyed) return;
     this.#stallTimer ??= this.#deps.timers.after(limits.rpcStalledMs, () => this.#countUnread());
   }
 
   #countUnread(): void {
-    this.#endStall();
+    this.#releaseAnswers();
     // A status would queue behind the unread answers. gRPC reads this code as RESOURCE_EXHAUSTED.
     const reset = (): void => this.#stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     try {
@@ -140,6 +147,12 @@ export class GrpcStream implements ServerStream {
       if (!isThemisError(error, 'THEMIS_OVERLOADED')) throw error;
       reset();
     }
+  }
+
+  #releaseAnswers(): void {
+    this.#endStall();
+    for (const memory of this.#reserved) memory.release();
+    this.#reserved.clear();
   }
 
   #endStall(): void {

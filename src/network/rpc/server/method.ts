@@ -3,7 +3,7 @@ import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
 import { checkConfined } from '../method-rights.js';
-import type { ServerCall } from './server-call.js';
+import { bytesOfAnswer, type ServerCall } from './server-call.js';
 
 export type Method = { readonly path: string } & (
   | {
@@ -61,26 +61,29 @@ export function unary<Request, Response>(
   };
 }
 
-/** One request, any number of answers. */
-export function list<Request, Response>(
+/** One request, any number of answers. Feeds that yield the same object share its encoding. */
+export function list<Request, Response extends object>(
   service: ServiceDefinition,
   { name, requestType, responseType }: ServedMethodDefinition<Request, Response>,
   handle: (request: Request, call: ServerCall) => AsyncIterable<Response>,
   kind: 'list' | 'feed' = 'list',
 ): Method {
+  const encodings = new WeakMap<Response, Uint8Array>();
+  const encode = (response: Response): Uint8Array => responseType.encode(response).finish();
   return {
     kind,
     path: `/${service.fullName}/${name}`,
     run: async function* (request, call) {
       for await (const response of handle(permitted(requestType, request, call), call)) {
-        yield responseType.encode(response).finish();
+        await call.reserve(bytesOfAnswer(response));
+        yield kind === 'feed' ? encodings.getOrInsertComputed(response, encode) : encode(response);
       }
     },
   };
 }
 
 /** A list without an end, for which a stopping server does not wait. */
-export function feed<Request, Response>(
+export function feed<Request, Response extends object>(
   service: ServiceDefinition,
   method: ServedMethodDefinition<Request, Response>,
   handle: (request: Request, call: ServerCall) => AsyncIterable<Response>,

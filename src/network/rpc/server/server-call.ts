@@ -1,6 +1,6 @@
 /** A call in progress on a server, as handlers and interceptors see it. */
 
-import { ThemisError } from '../../../runtime/base/index.js';
+import { isBytes, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
 import type { ClientShare, ShareHolding } from '../../resilience/index.js';
@@ -32,6 +32,8 @@ export class ServerCall {
   readonly #deps: ServerCallDeps;
   #abort: AbortController | null = null;
   #hasEnded = false;
+  /** The memory for the next answer. */
+  #reserved: ShareHolding | undefined;
   /** The decoded request of a unary call, for the audit log. */
   request: unknown;
   /** Released at the end of the call. */
@@ -81,10 +83,38 @@ export class ServerCall {
     return this.#stream.headers[relayedHeader];
   }
 
+  /**
+   * Reserves memory for the next answer, unless the call has some. Null if it need not wait.
+   * Throws THEMIS_OVERLOADED, and fails with THEMIS_ABORTED if the call has ended.
+   */
+  reserve(bytes: number): Promise<void> | null {
+    if (this.#reserved !== undefined) return null;
+    const keep = (memory: ShareHolding): null => {
+      if (this.#hasEnded) {
+        memory.release();
+        throw new ThemisError('THEMIS_ABORTED', 'The call has ended before its answer.');
+      }
+      this.#reserved = memory;
+      return null;
+    };
+    const memory = this.peer.share.wait('answers', bytes);
+    return memory instanceof Promise ? memory.then((one) => void keep(one)) : keep(memory);
+  }
+
+  /**
+   * Runs a read whose size is unknown before. An answer that must wait for memory is dropped, and
+   * read again afterwards.
+   */
+  async readAnswer<T>(read: () => Promise<T>): Promise<T> {
+    return read().then((answer) => this.reserve(bytesOfAnswer(answer))?.then(read) ?? answer);
+  }
+
   /** Sends a message; false when the caller should wait for `drained`. */
   send(message: Uint8Array): boolean {
     this.#deps.message(this, 'sent');
-    return this.#stream.send(message);
+    const memory = this.#reserved;
+    this.#reserved = undefined;
+    return this.#stream.send(message, memory);
   }
 
   /** Counts a message that has arrived. */
@@ -111,11 +141,22 @@ export class ServerCall {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.holding?.release();
+    this.#reserved?.release();
     this.#stream.finish(status);
     this.#deps.ended(this, status, error);
     this.#abort?.abort();
     this.onEnd(error);
   }
+}
+
+/** Memory of a field beside its bytes. */
+const fieldBytes = 16;
+
+/** About the length of a message when it is encoded. */
+export function bytesOfAnswer(field: unknown): number {
+  if (isBytes(field) || typeof field === 'string') return fieldBytes + field.length;
+  if (typeof field !== 'object' || field === null) return fieldBytes;
+  return Object.values(field).reduce<number>((sum, one) => sum + bytesOfAnswer(one), fieldBytes);
 }
 
 const traceparentPattern = /^[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}/;
