@@ -16,6 +16,14 @@ const compaction = 'test/storage/device/compaction.test.js';
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
+    name: 'a repeated join gets another incarnation',
+    file: 'src/cluster/member/directory/directory-leader.js',
+    find: `node.joinId === joinId`,
+    replace: `false`,
+    test: 'test/simulation/nodes/slow-disks.test.js',
+    expects: 'a node is replaced beside syncs of up to 8000 ms',
+  },
+  {
     name: "a leader does not poll its log at a follower's answer",
     file: 'src/cluster/replica/shards/replica-node.js',
     find: `if (this.isRunning)

@@ -10,6 +10,8 @@ export interface JoinRequest {
   /** The node's previous number and incarnation, if its folder still records them. */
   readonly former: MemberName | null;
   readonly featureLevel: number;
+  /** Stays the same until the node has stored its name. Empty from the previous release. */
+  readonly requestId: string;
 }
 
 /** Ends an incarnation. Repeating it changes nothing, also after the node has rejoined. */

@@ -23,6 +23,8 @@ export interface NodeRecord {
   readonly isSpare?: true;
   /** The node's last incarnation was fenced. `incarnation` is the next number, still unused. */
   readonly isFenced?: true;
+  /** The `requestId` of the join that got this incarnation. Copies of the directory lack it. */
+  readonly joinId?: string;
 }
 
 const powerOffOutcomes = ['started', 'confirmed', 'failed'] as const;
@@ -81,12 +83,20 @@ export function encodeShard(shard: ShardRecord): Uint8Array {
 
 /** Throws THEMIS_STATE_CORRUPT. */
 export function decodeNode(bytes: Uint8Array): NodeRecord {
-  const { node, incarnation, address, zone, state, isSpare, isFenced } = fieldsOf(bytes);
+  const { node, incarnation, address, zone, state, isSpare, isFenced, joinId } = fieldsOf(bytes);
   const isPlace = typeof address === 'string' && typeof zone === 'string';
   if (!isCount(node) || !isCount(incarnation) || !isPlace || !isOneOf(nodeStates, state)) {
     throw malformed('a node', bytes);
   }
-  return { node, incarnation, address, zone, state, ...nodeMarks(isSpare, isFenced) };
+  return {
+    node,
+    incarnation,
+    address,
+    zone,
+    state,
+    ...nodeMarks(isSpare, isFenced),
+    ...(typeof joinId === 'string' && { joinId }),
+  };
 }
 
 /** Throws THEMIS_STATE_CORRUPT. */

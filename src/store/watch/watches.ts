@@ -18,7 +18,8 @@ import {
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 import {
-  FilledStream, type FilledStreamDeps,
+  FilledStream,
+  type FilledStreamDeps,
   type HistoryKeeper,
   type WatchedStore,
   WatchedValues,

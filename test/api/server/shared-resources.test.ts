@@ -1,15 +1,19 @@
 /** For each shared resource of a node, one client takes all it can, and another is still served. */
 // real-time: clients exhaust real TLS connections and HTTP/2 windows
 import { randomBytes } from 'node:crypto';
-import { type ClientHttp2Session, connect as connectHttp2, constants, type Settings } from 'node:http2';
 import { once } from 'node:events';
-import { mock } from 'node:test';
-import { GrpcStream } from '../../../src/network/rpc/server/grpc-stream.js';
-import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
+import {
+  type ClientHttp2Session,
+  connect as connectHttp2,
+  constants,
+  type Settings,
+} from 'node:http2';
 import { connect as connectTcp } from 'node:net';
+import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Caller } from '../../../src/network/frames/index.js';
+import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
 import {
   type ResourceName,
   sharedResources,
@@ -23,6 +27,7 @@ import {
   ShardingServiceDefinition as sharding,
 } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
 import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
+import { GrpcStream } from '../../../src/network/rpc/server/grpc-stream.js';
 import type { CertificateFolder } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
@@ -367,9 +372,13 @@ test('gets that wait for the memory of answers are served, also beside unread on
     for (let at = 0; at < 2 * limit; at++) heavy.getUnread().catch(ignore);
     const finding = /bytes of gRPC answers run short; client heavy of shop holds most/;
     await eventually(async () => assert.match(await findings(), finding));
-    const get = () => heavy.channel().call(sharding, sharding.methods.get, { key, maxStalenessMs: 0 }, inTime);
+    const get = () =>
+      heavy.channel().call(sharding, sharding.methods.get, { key, maxStalenessMs: 0 }, inTime);
     const answers = await Promise.all([get(), get()]);
-    assert.equal(answers.map(({ value }) => value?.length), [100 * KiB, 100 * KiB]);
+    assert.equal(
+      answers.map(({ value }) => value?.length),
+      [100 * KiB, 100 * KiB],
+    );
   });
 });
 

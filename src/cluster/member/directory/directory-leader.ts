@@ -85,15 +85,21 @@ export class DirectoryLeader {
     return this.#storeCopy(directory);
   }
 
-  /** Assigns the next incarnation, or a new number, to a node with an empty folder. */
+  /**
+   * Assigns the next incarnation, or a new number, to a node with an empty folder. On slow disks
+   * that outlasts the caller's deadline, so a repeated request writes nothing, at any leader.
+   */
   async join(request: JoinRequest): Promise<NodeMembership> {
+    const { requestId: joinId } = request;
+    if (joinId.length > 64) throw invalid('The id of a join has at most 64 characters.');
     const directory = await this.#requireLead();
     let name = { node: 0, incarnation: 0 };
     await directory.update((known) => {
       checkLevel(request.address, request.featureLevel, clusterLevel(known));
-      const record = this.#nextName(known, request);
+      const admitted = known.nodes.find((node) => node.joinId === joinId && !node.isFenced);
+      const record = admitted ?? { ...this.#nextName(known, request), ...(joinId && { joinId }) };
       name = record;
-      return { nodes: [record] };
+      return admitted ? {} : { nodes: [record] };
     });
     await this.#storeCopy(directory);
     const { node, incarnation } = name;
@@ -153,7 +159,8 @@ export class DirectoryLeader {
       if (own === null || own.revision >= newest.revision) return own;
       // A recovery may have lost the record of the replicas.
       const { replicasWanted: _, ...kept } = own;
-      return withFences({ ...kept, ...newest });
+      const nodes = newest.nodes.map(({ joinId, ...node }) => node);
+      return withFences({ ...kept, ...newest, nodes });
     });
     return record.membership.revision > before;
   }

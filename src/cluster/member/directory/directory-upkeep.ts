@@ -90,7 +90,10 @@ function admitted(
 }
 
 /** The record of a node whose process has a new incarnation. */
-export function renamed({ isFenced, ...record }: NodeRecord, incarnation: number): NodeRecord {
+export function renamed(
+  { isFenced, joinId, ...record }: NodeRecord,
+  incarnation: number,
+): NodeRecord {
   return { ...record, incarnation };
 }
 

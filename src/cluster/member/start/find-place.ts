@@ -48,6 +48,8 @@ export class PlaceFinder {
   /** Since when another process runs under this node's name (monotonic), or null. */
   #takenSinceMs: number | null = null;
   #hasJoined = false;
+  /** The id of the join whose answer is not stored yet, or null. */
+  #joinId: string | null = null;
   /** Why the node waits for a leader among the others, or null. */
   #lostEnd: string | null = null;
 
@@ -196,27 +198,41 @@ export class PlaceFinder {
     const { numberNamed } = environment.links;
     const named = numberNamed === null ? null : { node: numberNamed, incarnation: 0 };
     const former = record.current?.self ?? named;
-    let answer = why;
+    this.#joinId ??= randomId(environment.random);
+    const request = { address, zone, former, featureLevel, requestId: this.#joinId };
+    let answer: string | null = null;
     for (const peer of this.#knownAddresses()) {
       try {
         const calls = environment.links.callsOf(peer);
-        const membership = await calls.join({ address, zone, former, featureLevel });
+        const membership = await calls.join(request);
         await record.update(() => membership);
         this.#damage = null;
         this.#lostEnd = null;
         this.#hasJoined = true;
+        this.#joinId = null;
         return true;
       } catch (error) {
         if (!isThemisError(error)) throw error;
         if (error.code === 'THEMIS_CONFIG_INVALID') throw error;
         if (error.code === 'LEVEL_LOCKED') this.#waitForTwin(error.message);
-        if (error.code !== 'THEMIS_NOT_LEADER') answer = `${why}; ${peer}: ${error.message}`;
+        if (error.code !== 'THEMIS_NOT_LEADER') answer = `${peer}: ${error.message}`;
       }
     }
-    const reason = answer.replace(/\.$/, '');
-    const advice = record.current === null ? '' : `; ${recoveryAdvice}`;
-    waits(`waiting for a majority of the metadata shard to admit it (${reason})${advice}`);
+    waits(this.#whyNotAdmitted(why, answer));
     return false;
+  }
+
+  /** `answer`: the last error of a node that did not merely lack the lead. */
+  #whyNotAdmitted(why: string, answer: string | null): string {
+    const { gossip, record } = this.#node;
+    const reason = (answer === null ? why : `${why}; ${answer}`).replace(/\.$/, '');
+    const leads = ({ led }: Introduction) => led.some(({ group }) => group === 0);
+    const leader = gossip.answers.values().find(leads);
+    if (leader !== undefined) {
+      return `waiting for ${leader.address}, the leader of the metadata shard, to admit it (${reason})`;
+    }
+    const advice = record.current === null ? '' : `; ${recoveryAdvice}`;
+    return `waiting for a majority of the metadata shard to admit it (${reason})${advice}`;
   }
 
   /** Nodes that answered, then the nodes that they list: any may lead the metadata shard. */

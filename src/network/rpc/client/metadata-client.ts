@@ -36,8 +36,8 @@ export class MetadataClient implements MetadataCalls {
     return this.#channel.call(service, introduceMethod, own, options);
   }
 
-  async join({ address, zone, former, featureLevel }: JoinRequest): Promise<NodeMembership> {
-    const request = { address, zone, former: former ?? undefined, featureLevel };
+  async join({ former, ...others }: JoinRequest): Promise<NodeMembership> {
+    const request = { ...others, former: former ?? undefined };
     const { membership } = await this.#channel.call(service, methods.join, request, inTime);
     return membershipOf(membership);
   }

@@ -155,7 +155,7 @@ test('an empty folder joins as the member at its address, not as one that had it
     await directory.update(() => ({ ...founded, nodes }));
     const leader = leaderOf(directory, () => []);
     const joined = await leader
-      .join({ address: 'shared:1', zone: '', former: null, featureLevel })
+      .join({ address: 'shared:1', zone: '', former: null, featureLevel, requestId: '' })
       .then(
         ({ self }) => self,
         (error: Error) => error.message,
