@@ -32,7 +32,6 @@ export { type NodeMachine, nodeMachine } from './node-machine.js';
 export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 export { observeNodes } from './observe-nodes.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
-export type { LogState } from './shards/fitness.js';
 export { type LossCause, lossTexts } from './shards/leader-losses.js';
 export { isDamage, stoppedError } from './shards/open-errors.js';
 export { eraseReplica, unreadyReplica } from './shards/replica-erasure.js';

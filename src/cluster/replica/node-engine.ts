@@ -15,7 +15,7 @@ import type { BackgroundScheduler } from '../../runtime/background/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
-import { systemFailure } from '../../runtime/io/index.js';
+import { type DiskTrouble, systemFailure } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
@@ -146,6 +146,13 @@ export class NodeEngine {
 
   get logState(): LogState {
     return this.running?.fitness.logState(this.#machine.own.clock.monotonicMs()) ?? 'ok';
+  }
+
+  /** The worse of the log's state and that of the other calls to the disk. */
+  get diskTrouble(): DiskTrouble | null {
+    const [state, other] = [this.logState, this.node.backend.disk.trouble];
+    const isWorse = state === 'hung' || (state === 'slow' && other === null);
+    return isWorse ? { state, calls: 'writes of the log' } : other;
   }
 
   get largeValues(): LargeValues {

@@ -3,11 +3,17 @@ import { KiB } from '../base/index.js';
 
 /** A write of the log is slow from this duration on, in milliseconds. */
 export const slowWriteMs = 100;
-/** A disk is slow after this many slow writes in a row, if they took `slowWritesMs` in all. */
+/** A disk is slow after this many slow calls in a row. Log writes must take `slowWritesMs` in all. */
 export const slowWrites = 5;
 export const slowWritesMs = 2_000;
 /** A disk counts as slow for this long after its last such write, so that leaders do not flap. */
 export const slowDiskMs = 10_000;
+/** The unit in which the calls to a disk, other than the log's writes, are timed. */
+export const diskTickMs = 250;
+/** Such a call is slow beyond this duration. It includes the wait for a thread. */
+export const slowCallMs = 500;
+/** Such a call hangs from this duration on. */
+export const hungCallMs = 5_000;
 /** How long a fence waits for the answers of other nodes, before and after it is stored. */
 export const fenceAnswersMs = 1_000;
 /** Timeout of a call that fences a node; it may include a transfer of leadership. */

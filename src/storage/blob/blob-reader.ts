@@ -8,7 +8,7 @@
  */
 import { MiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
+import type { DiskMeter, TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { Manifest } from './manifest.js';
@@ -23,6 +23,8 @@ import { asThemisError } from './task-error.js';
 export interface ReaderDeps extends TriageDeps, Timing {
   readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;
   readonly compute: BlobCompute;
+  /** Gets the reads that were hedged. */
+  readonly disk?: DiskMeter;
   readonly clusterId: Uint8Array;
   readonly slab: SharedSlab;
 }
@@ -188,6 +190,7 @@ export class BlobReader {
           if (path < 0) return arm();
           const device = must(batch.table.devices[path], 'progress names a path of the task');
           this.#slow.add(device);
+          this.#deps.disk?.lane(`reads of device ${device}`).time(first);
           void first.finally(() => this.#slow.delete(device));
           const other = this.#planHedge(batch);
           if (other !== null) void run(other);

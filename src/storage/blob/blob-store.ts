@@ -8,6 +8,7 @@
  * which `findGarbage` lists, and never a name without data.
  */
 
+import type { DiskMeter } from '../../runtime/io/index.js';
 import { assert, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FileSystem, Timing } from '../../runtime/io/index.js';
@@ -34,6 +35,7 @@ import { SyncReader } from './sync-reader.js';
 /** `memoryBytes` must hold two of the largest stripes. */
 export interface BlobStoreDeps extends Timing, Omit<WritesDeps, 'names' | 'incomplete'> {
   readonly devices: BlobDevices;
+  readonly disk?: DiskMeter;
   /** For DirectReader; null sends all reads through BlobReader. */
   readonly reads: FragmentReads | null;
   /** For synchronous reads. */

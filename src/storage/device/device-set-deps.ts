@@ -1,5 +1,6 @@
 /** The dependencies and settings of a DeviceSet. */
 
+import type { DiskMeter } from '../../runtime/io/index.js';
 import type { FileRepairListener } from '../../runtime/base/index.js';
 import type { FileSystem, Runtime } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -15,6 +16,8 @@ export type DeviceUser =
 
 export interface DeviceSetDeps extends Owner, Omit<Runtime, 'keepAlive'> {
   readonly user: DeviceUser;
+  /** Gets the writes of fragments. Absent in tools. */
+  readonly disk?: DiskMeter;
   /** For the small files that are read at an open. */
   readonly fileSystem: FileSystem;
   /** The data folder; it exists. Holds the table of devices. */

@@ -165,7 +165,12 @@ export class DeviceSet {
       return;
     }
     this.#renewalsDue = renewalsPerChange;
-    target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done });
+    const end = this.#deps.disk?.lane(`writes to ${target.path}`).begin();
+    const ended = (error: ThemisError | null): void => {
+      end?.();
+      done(error);
+    };
+    target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done: ended });
   }
 
   /** The location of a fragment, preferring a working device; null when there is none. */

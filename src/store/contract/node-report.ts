@@ -1,6 +1,7 @@
 /** A node's status report for clients. */
 
 import type { NodeRecord } from '../../protocols/metadata/index.js';
+import type { DiskTrouble } from '../../runtime/io/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type { OldestSnapshot } from '../scans/index.js';
 import type { ArchiveStatus } from './archive-status.js';
@@ -34,6 +35,8 @@ export interface NodeReport {
   readonly waitsFor?: string | undefined;
   /** Present while its log accepts no records: the reason, as a phrase. */
   readonly notStoring?: string | undefined;
+  /** Present while its disk is slow or hangs. */
+  readonly disk?: DiskTrouble | undefined;
   /** Its certificate has expired. */
   readonly isExpired?: boolean;
   /** Nodes whose heartbeats arrive. */

@@ -347,6 +347,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     }
     return classes.DeviceSet.open({
       ...state.setting.identity,
+      disk: backend.disk,
       fileSystem,
       clock,
       timers,
@@ -377,6 +378,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       clock,
       timers,
       defer: backend.defer,
+      disk: backend.disk,
       kernel: backend.kernel.kernel,
       compute: backend.blobCompute,
       coding: backend.coding().kernel,

@@ -23,7 +23,7 @@ import { awaitedForValues, blobFindings, parityOf, withoutParity } from './blob-
 import { caveatsOf } from './caveats.js';
 import { findingSentence, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
-import { judgeNodes, silenceOf } from './node-health.js';
+import { diskSentences, judgeNodes, silenceOf } from './node-health.js';
 import { capitalized, groupsName, named, plural } from './words.js';
 import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.js';
 
@@ -90,6 +90,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const reported = cluster.nodes.flatMap(({ report: one }) => one?.problems ?? []);
   const problemsWith = (ofNodes: readonly ReportedFinding[]): string[] => [
     ...having('starting', 'expired', 'not storing', 'cut off').map(({ why }) => why),
+    ...diskSentences(cluster, 'hung'),
     ...ofNodes.map(findingSentence),
     // After the findings, which may have its cause.
     ...having('damaged', 'behind').map(({ why }) => why),
@@ -151,6 +152,7 @@ function clusterCaveats(cluster: ClusterReport): string[] {
   const isExposed = parityOf(cluster) === 0 && nodes.length > 1;
   return [
     ...own,
+    ...diskSentences(cluster, 'slow'),
     ...(isExposed ? [withoutParity] : []),
     ...replicaCaveats(cluster),
     ...zoneCaveats(cluster),

@@ -2,6 +2,7 @@
 
 import { isPresent } from '../../protocols/metadata/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { diskTroubleText } from '../../runtime/io/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type {
   ArchiveStatus,
@@ -51,6 +52,7 @@ export function judgeNodes(
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
       whyNotStop:
         quorumAtRisk(node, stopping, quorums) ??
+        speedAtRisk(node, stopping, groups, cluster) ??
         startAtRisk(reported, cluster) ??
         archiveAtRisk(report?.archive) ??
         (report?.isDeviceFailed === true
@@ -116,6 +118,14 @@ function conditionOf(
   return { condition: report.phase === 'draining' ? 'draining' : 'ok', why: '' };
 }
 
+/** A node that does not store has that as its condition. */
+export function diskSentences({ nodes }: ClusterReport, state: 'slow' | 'hung'): string[] {
+  return nodes.flatMap(({ node, report }) => {
+    if (report?.disk?.state !== state || report.notStoring !== undefined) return [];
+    return `Node ${node}: ${diskTroubleText(report.disk)}.`;
+  });
+}
+
 export function silenceOf(nodes: readonly number[], { embedded }: ClusterReport): string {
   const verb = `${nodes.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
   return `${named('Node', nodes)} ${verb}`;
@@ -140,6 +150,22 @@ function quorumAtRisk(
   const texts = [...reasons].map(([other, problem]) => `${named('node', [other])}: ${problem}`);
   const subject = capitalized(groupsName(atRisk.map(({ group }) => group)));
   return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
+}
+
+/** A shard that already waits for a slow disk loses nothing, so slow disks block no repair. */
+function speedAtRisk(
+  node: number,
+  stopping: readonly number[],
+  groups: readonly GroupHealth[],
+  { nodes }: ClusterReport,
+): string | null {
+  const slow = nodes.flatMap((one) => (one.report?.disk === undefined ? [] : one.node));
+  if (slow.includes(node)) return null;
+  const { quorums } = withoutNode(node, { groups, values: [], stopping: [...stopping, ...slow] });
+  const atRisk = quorums.filter(({ needsNode, margin }) => needsNode && margin === -1);
+  if (slow.length === 0 || atRisk.length === 0) return null;
+  const subject = capitalized(groupsName(atRisk.map(({ group }) => group.group)));
+  return `${subject} would wait for the slow disk of ${named('node', slow)}.`;
 }
 
 /** A start needs a majority of the nodes, also of those without replicas: see handshake.ts. */

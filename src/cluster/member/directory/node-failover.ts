@@ -10,10 +10,10 @@ import type {
 } from '../../../protocols/metadata/index.js';
 import { harmless, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
+import { type DiskTrouble, diskTroubleText, within } from '../../../runtime/io/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
 import { arenaText } from '../../../store/core/index.js';
-import type { LogState, NodeEngine } from '../../replica/index.js';
+import type { NodeEngine } from '../../replica/index.js';
 import { fenceUpdate, hasEnded, needOf, requireNoNeed } from '../failover/fence-rules.js';
 import { definePowerCounters, PowerSwitch } from '../failover/power-switch.js';
 import type { DirectoryLeader } from './directory-leader.js';
@@ -22,12 +22,6 @@ import { isFenced, merged, replaced } from './handshake.js';
 import { otherNodes } from './known-nodes.js';
 import type { LeaderTransfers } from './leader-transfers.js';
 import type { NodeContext } from './node-context.js';
-
-const diskEvents = {
-  ok: ['info', 'disk recovered', 'completes writes in time again'],
-  slow: ['warn', 'disk slow', 'completes every write late; nodes with faster disks take the lead'],
-  hung: ['error', 'disk hung', 'does not complete a write; other nodes take the lead'],
-} as const;
 
 /** Invariant: the need for a node is checked again within the update that commits its fence. */
 export class Failover {
@@ -38,7 +32,7 @@ export class Failover {
   readonly #arena = new MetricsArena();
   readonly #slow = this.#arena.gauge(
     'themis_disk_slow',
-    '1 while the log of this node completes its writes late or not at all.',
+    '1 while the disk of this node completes its calls late or not at all.',
   );
   readonly #spares = this.#arena.gauge('themis_spare_nodes', 'Spare nodes that answer.');
   readonly #fences = this.#arena.counter(
@@ -49,7 +43,7 @@ export class Failover {
   readonly #power: PowerSwitch | null;
   /** Lost nodes that still had replicas at the last poll. */
   readonly #rebuilding = new Set<number>();
-  #disk: Exclude<LogState, 'full'> = 'ok';
+  #disk: DiskTrouble['state'] | 'ok' = 'ok';
 
   constructor(
     node: NodeContext,
@@ -86,7 +80,7 @@ export class Failover {
       isServing: phase === 'ready',
       isCatchingUp: this.#observer.catchingUp() !== '',
       wantsSpare: options.spare === true,
-      isSlow: log === 'slow',
+      isSlow: log !== 'hung' && Boolean(engine?.diskTrouble),
       isDiskFull: engine?.isDiskFull === true,
       isLogExhausted: engine?.isLogExhausted === true,
       isStalled: log === 'hung' || log === 'full',
@@ -203,18 +197,21 @@ export class Failover {
     return [...answers];
   }
 
-  /** Reports the disk's state, and reacts to a slow one. fitness.ts handles hung and full disks. */
+  /** Reports the disk's state, and leaves a bad disk. fitness.ts handles a hung or full log. */
   #watchDisk(engine: NodeEngine): void {
-    const { environment } = this.#node;
-    const [before, now, { node }] = [this.#disk, engine.logState, engine.node.self];
-    if (now === 'full') return;
-    this.#disk = now;
-    if (now !== before) {
-      const [level, event, text] = diskEvents[now];
-      environment.events.record(level, event, `The disk of node ${node} ${text}.`, { peer: node });
-    } else if (now === 'slow') {
+    const { events } = this.#node.environment;
+    const [before, trouble, { node: peer }] = [this.#disk, engine.diskTrouble, engine.node.self];
+    if (engine.logState === 'full') return;
+    this.#disk = trouble?.state ?? 'ok';
+    if (this.#disk === before) {
       // Waits one round, so that gossip shows whether the other disks are slow, too.
-      this.#transfers.offSlowDisk(engine);
+      if (trouble !== null && engine.logState !== 'hung') this.#transfers.offSlowDisk(engine);
+    } else if (trouble === null) {
+      events.record('info', 'disk recovered', `The disk of node ${peer} is in time again.`, { peer });
+    } else {
+      const message = `Node ${peer}: ${diskTroubleText(trouble)}. Nodes with better disks take the lead.`;
+      const level = trouble.state === 'hung' ? 'error' : 'warn';
+      events.record(level, `disk ${trouble.state}`, message, { peer });
     }
   }
 

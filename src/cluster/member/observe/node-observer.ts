@@ -135,7 +135,7 @@ export class NodeObserver {
   signs(): string {
     const { gossip, engine } = this.#node;
     const { count, losses } = engine?.largeValues.fragments ?? {};
-    const disk = [engine?.logState, engine?.isDiskFull, count, losses];
+    const disk = [engine?.logState, engine?.diskTrouble?.state, engine?.isDiskFull, count, losses];
     const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
     return [...disk, ...peers, ...this.#security(), ...this.#stuckCommits()].join();
   }
@@ -280,6 +280,7 @@ export class NodeObserver {
       shards: engine?.valueReports ?? [],
       oldestSnapshot: engine?.pins.oldest ?? null,
       notStoring: engine?.node.replicaNode?.fitness.finding(clock.monotonicMs()) ?? undefined,
+      disk: engine?.diskTrouble ?? undefined,
       isExpired: links.isExpired?.() === true,
       ...(owner === undefined && { hears: numbers.filter((node) => engine?.hears(node)) }),
       fragments: engine?.largeValues.fragments.count ?? 0,

@@ -7,6 +7,8 @@
  * for space on a full disk).
  */
 
+import { DiskMeter } from '../../../runtime/io/index.js';
+import { withTimedReads } from '../../../storage/state/index.js';
 import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { KiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
@@ -100,9 +102,11 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     repair: (statePath) => stores.repair(statePath),
   };
   let logDriver: LogInlineDriver | null = null;
+  const disk = new DiskMeter(timers);
   return {
     fileSystem,
     clock,
+    disk,
     expiryClock: clock,
     events: new EventLog(clock),
     background: new BackgroundScheduler({ clock, timers, keepAlive }, 'inline'),
@@ -142,7 +146,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     memory: memoryPlan,
     // Poisons the start, where the records are. Filling a whole ring would stall the event loop.
     discard: (bytes) => void bytes.fill(0xdd, 0, 256 * KiB),
-    openReadHandle: (statePath) => stores.open(statePath),
+    openReadHandle: async (statePath) => withTimedReads(await stores.open(statePath), disk),
     startState: (serve, { ring, stateControl: control, liveSnapshots }, listener, renew) => {
       const unreferenced: ServeDeps['unreferenced'] = (blobs) =>
         defer(() => listener.unreferenced(blobs));

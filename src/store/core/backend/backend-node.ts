@@ -1,5 +1,7 @@
 /** The production backend: a log thread, a state thread, compute threads, real files. */
 
+import { DiskMeter } from '../../../runtime/io/index.js';
+import { withTimedReads } from '../../../storage/state/index.js';
 import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { limits, type MemoryPlan, planMemory } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
@@ -148,9 +150,12 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   let isLight: boolean | undefined;
   const fileSystem = loadFileSystem(kernel);
   const events = options.events ?? new EventLog(nodeClock());
+  const runtime = nodeRuntime();
+  const disk = new DiskMeter(runtime.timers);
   return {
-    ...nodeRuntime(),
+    ...runtime,
     fileSystem,
+    disk,
     expiryClock: options.keepsExpired === true ? beforeAllExpiries : nodeClock(),
     events,
     background,
@@ -174,7 +179,9 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
     discard: loadDiscard(kernel),
     repairsTables: tableFiles(kernel) !== null,
-    openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
+    openReadHandle: async (statePath) => {
+      return withTimedReads(await openLevelStore(statePath, fileSystem, kernel, options), disk);
+    },
     startState: (serve, shared, listener, renew) => {
       const start = (next: StateServe) => states.start(next, shared, listener, isLight === true);
       return startState(serve, shared.stateControl, start, listener, renew);

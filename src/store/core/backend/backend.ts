@@ -7,7 +7,7 @@ import type { BackgroundScheduler, ReportWork } from '../../../runtime/backgroun
 import type { ThemisError } from '../../../runtime/base/index.js';
 import type { MemoryPlan } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
-import type { Clock, FileSystem, HostMeter, Runtime, Timing } from '../../../runtime/io/index.js';
+import type { Clock, DiskMeter, FileSystem, HostMeter, Runtime, Timing } from '../../../runtime/io/index.js';
 import type {
   FragmentReads,
   LoadedCodingKernel,
@@ -28,6 +28,8 @@ export type BlobClasses = typeof import('./blob-classes.js');
 
 export interface Backend extends Runtime {
   readonly fileSystem: FileSystem;
+  /** Times the calls of the store or node to its disks. */
+  readonly disk: DiskMeter;
   /** Values expire by the wall time of this clock. */
   readonly expiryClock: Clock;
   /**
