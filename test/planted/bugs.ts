@@ -16,6 +16,14 @@ const compaction = 'test/storage/device/compaction.test.js';
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
+    name: 'a read of a fragment is never hedged',
+    file: 'src/cluster/replica/values/stripe-gathering.js',
+    find: `late.add(node);`,
+    replace: `;`,
+    test: 'test/simulation/nodes/sick-disk.test.js',
+    expects: 'large values pass the hung device of a leader among 3 nodes',
+  },
+  {
     name: 'a repeated join gets another incarnation',
     file: 'src/cluster/member/directory/directory-leader.js',
     find: `node.joinId === joinId`,

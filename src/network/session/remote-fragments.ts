@@ -3,7 +3,7 @@ import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { pause, retrying } from '../../runtime/io/index.js';
 import type { ExpectedFragment, FragmentName } from '../../storage/device/index.js';
-import type { FragmentNode, SealedBytes, SealedRoom } from '../../store/contract/index.js';
+import type { FragmentNode, SealedBytes } from '../../store/contract/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { type Answered, callOf } from './calls/binding.js';
 import { methods } from './calls/table.js';
@@ -69,15 +69,22 @@ export class RemoteFragments implements FragmentNode {
     return nowMs - this.#heardMs <= limits.fragmentNodeSilentMs;
   }
 
-  append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
+  append(name: FragmentName, { memory, offset, bytes, isWanted }: SealedBytes): Promise<void> {
     const sealed = memory.bytes.subarray(offset, offset + bytes);
-    return this.#call((caller) => caller.call(methods.appendFragment, name, sealed));
+    // The node verifies the fragment, so it refuses memory that has changed in a send queue.
+    return this.#call(async (caller) => {
+      if (isWanted?.() !== false) await caller.call(methods.appendFragment, name, sealed);
+    });
   }
 
-  async read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
+  async read(
+    expected: ExpectedFragment,
+    bytes: number,
+    use: (sealed: Uint8Array) => void,
+  ): Promise<boolean> {
     const sealed = await this.#call((caller) => caller.call(methods.readFragment, expected, bytes));
     if (sealed?.length !== bytes) return false;
-    slab.bytes.set(sealed, offset);
+    use(sealed);
     return true;
   }
 }

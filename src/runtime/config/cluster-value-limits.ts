@@ -3,12 +3,14 @@ import { MiB } from '../base/index.js';
 
 /** Longest value that a cluster stores in its log; longer ones go to the nodes as fragments. */
 export const clusterInlineBytesMax = 1 * MiB;
-/** Memory of a node for fragments that arrive from others. */
+/** Memory of a node for the fragments that its device reads and writes. */
 export const fragmentsArrivingBytes = 32 * MiB;
 /** A node that has been silent for this long is not asked for fragments. */
 export const fragmentNodeSilentMs = 2_000;
 /** How long a read waits for a node's list of fragments before it uses other nodes. */
 export const findFragmentsMs = 1_000;
+/** How long a read waits for a fragment before it also asks other nodes. */
+export const fragmentHedgeMs = 250;
 /** Stripes of a value that nodes verify in one call of a scrub. */
 export const verifiedStripesMax = 16;
 /** Timeout of that call. */

@@ -15,7 +15,9 @@ export interface BlobDevices
   readonly devices: readonly BlobDeviceView[];
 }
 
-export type WriteDevices = Pick<
-  BlobDevices,
-  'devices' | 'append' | 'locate' | 'forgetBlob' | 'reportFault'
->;
+export interface WriteDevices
+  extends Pick<BlobDevices, 'devices' | 'locate' | 'forgetBlob' | 'reportFault'> {
+  /** Whether an append leaves its memory alone once `isWanted` is false. */
+  readonly canWithdraw?: boolean;
+  append(...append: [...Parameters<DeviceSet['append']>, isWanted?: () => boolean]): void;
+}

@@ -8,10 +8,9 @@
  * which `findGarbage` lists, and never a name without data.
  */
 
-import type { DiskMeter } from '../../runtime/io/index.js';
 import { assert, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { FileSystem, Timing } from '../../runtime/io/index.js';
+import type { DiskMeter, FileSystem, Timing } from '../../runtime/io/index.js';
 import type { CodingKernel, FragmentReads } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
 import { startGeneration } from './blob-generation.js';

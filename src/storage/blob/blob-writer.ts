@@ -89,6 +89,8 @@ export class BlobWriter implements StripeListener {
   readonly #isContinued: boolean;
   /** Stripes that hold a slot. */
   readonly #inFlight = new Set<StripeWrite>();
+  /** Those that are sufficient, and wait only for a slow device. Later stripes pass them. */
+  readonly #passed = new Set<StripeWrite>();
   readonly #missing: FragmentName[] = [];
   #state: BlobWriterState = 'writing';
   #withdraw: Withdraw | null = null;
@@ -144,7 +146,7 @@ export class BlobWriter implements StripeListener {
     if (this.#isPulling) return;
     this.#isPulling = true;
     while (this.#state === 'writing' && this.#withdraw === null) {
-      if (this.#inFlight.size >= limits.blobStreamStripes) break;
+      if (this.#inFlight.size - this.#passed.size >= limits.blobStreamStripes) break;
       const length = this.#source.next();
       if (length === 'wait') break;
       if (length === 'end') {
@@ -185,15 +187,23 @@ export class BlobWriter implements StripeListener {
 
   /**
    * A tick is half the grace period. After two ticks without progress, pending devices are marked
-   * as slow, and a sufficient value stops waiting for them.
+   * as slow, and sufficient stripes stop waiting for them.
    */
   tick(writeTicksMax: number): void {
     this.#tick += 1;
     if (this.#inFlight.size === 0) this.#progress = this.#tick;
-    if (this.#state === 'failed' || this.#tick - this.#progress < 2) return;
-    for (const stripe of this.#inFlight) {
-      for (const device of stripe.pendingDevices()) this.#deps.choice.markSlow(device);
+    if (this.#tick - this.#progress < 2) return;
+    const stalled = [...this.#inFlight];
+    if (this.#state === 'failed') {
+      for (const stripe of stalled) stripe.passSlow(true);
+      return;
     }
+    for (const stripe of stalled) {
+      for (const device of stripe.pendingDevices()) this.#deps.choice.markSlow(device);
+      if (stripe.isSufficient) this.#passed.add(stripe);
+    }
+    for (const stripe of stalled) stripe.passSlow(false);
+    this.pull();
     if (this.#sufficientSince !== null && this.#tick - this.#sufficientSince >= 2) {
       this.#becomeDurable();
     }
@@ -211,6 +221,7 @@ export class BlobWriter implements StripeListener {
 
   answered(stripe: StripeWrite): void {
     this.#inFlight.delete(stripe);
+    this.#passed.delete(stripe);
     this.#progress = this.#tick;
     this.#deps.slab.free(stripe.shape.offset);
     if (this.#state !== 'failed' && this.#state !== 'abandoned') {
@@ -301,13 +312,16 @@ export class BlobWriter implements StripeListener {
 
   /** Fails the devices that have not answered within `blobWriteMs`. */
   #timeOut(): void {
-    for (const stripe of this.#inFlight) {
-      for (const device of stripe.pendingDevices()) {
-        const message = `Device ${device} has not answered a write for ${limits.blobWriteMs} ms.`;
-        this.#deps.devices.reportFault(device, new ThemisError('THEMIS_IO', message));
-      }
+    const { devices } = this.#deps;
+    const silent = new Set(this.#inFlight.values().flatMap((stripe) => stripe.pendingDevices()));
+    const names = devices.devices.flatMap(({ number, path }) => (silent.has(number) ? path : []));
+    for (const device of silent) {
+      const message = `Device ${device} has not answered a write for ${limits.blobWriteMs} ms.`;
+      devices.reportFault(device, new ThemisError('THEMIS_IO', message));
     }
-    const message = `Devices did not take blob ${this.blob} within ${limits.blobWriteMs} ms. Retry.`;
+    const message =
+      `A large value was not stored within ${limits.blobWriteMs / 1000} s: it waited for ` +
+      `${names.join(', ') || 'a thread'}. Nothing was written; check the disk, and retry.`;
     this.fail(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
   }
 

@@ -1,6 +1,6 @@
 /**
- * Writes the fragments of one stripe from its slot to distinct devices. A refused fragment is
- * retried on a device that has none of this stripe.
+ * Writes the fragments of one stripe from its slot to distinct devices. A refused or
+ * withdrawn fragment is retried on a device that has none of this stripe.
  *
  *   encoded -> placed -> sufficient (data + spare durable) -> answered (no device reads the slot)
  *                    \-> insufficient: too many devices refused
@@ -8,14 +8,14 @@
 
 import { assert, must, ThemisError } from '../../runtime/base/index.js';
 import type { FragmentMemory, FragmentName } from '../device/index.js';
-import type { BlobDevices } from './blob-ports.js';
+import type { WriteDevices } from './blob-ports.js';
 import type { DeviceChoice } from './device-choice.js';
 import { leastCrowded, nowhere, placeFragments } from './fragment-placement.js';
 import type { DurableCode } from './redundancy.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
 
 export interface StripeDeps {
-  readonly devices: Pick<BlobDevices, 'append'>;
+  readonly devices: Pick<WriteDevices, 'append' | 'canWithdraw'>;
   readonly choice: DeviceChoice;
   readonly slab: FragmentMemory;
 }
@@ -84,6 +84,24 @@ export class StripeWrite {
     }
   }
 
+  get isSufficient(): boolean {
+    return this.#verdict === 'sufficient';
+  }
+
+  /**
+   * Withdraws the pending fragments that the stripe can do without, or can send to a device that is
+   * not slow. With `isUnwanted`, it withdraws all.
+   */
+  passSlow(isUnwanted: boolean): void {
+    if (this.#deps.devices.canWithdraw !== true) return;
+    for (const number of this.#devices.keys()) {
+      if (this.#isPending[number] !== true) continue;
+      const isNeeded = this.#verdict === 'open' && !isUnwanted;
+      const other = isNeeded ? this.#untried(0) : undefined;
+      if (!isNeeded || other !== undefined) this.#moveOn(number, other);
+    }
+  }
+
   /** Fragments that are not durable yet. */
   *missing(): Iterable<FragmentName> {
     const { blob, stripe } = this.shape;
@@ -100,44 +118,51 @@ export class StripeWrite {
     const start = offset + number * this.#stride;
     const name = { blob, stripe, number };
     const { devices, slab } = this.#deps;
-    devices.append(device, name, slab, start, this.#stride, (error) => {
-      this.#answer(number, device, error);
-    });
+    // A device gets at most one fragment of a stripe, so it identifies the append.
+    const isWanted = (): boolean => this.#devices[number] === device;
+    const done = (error: ThemisError | null): void => {
+      this.#deps.choice.answered(device);
+      if (isWanted()) this.#answer(number, error);
+    };
+    devices.append(device, name, slab, start, this.#stride, done, isWanted);
   }
 
-  #answer(number: number, device: number, error: ThemisError | null): void {
+  #answer(number: number, error: ThemisError | null): void {
     assert(this.#isPending[number] === true, 'a device answers once');
-    this.#isPending[number] = false;
-    this.#deps.choice.answered(device);
     if (error === null) {
       this.#durable += 1;
-    } else {
-      this.#lastError = error;
-      this.#devices[number] = nowhere;
-      const other = this.#verdict === 'insufficient' ? undefined : this.#anotherDevice();
-      if (other !== undefined) {
-        this.#devices[number] = other;
-        this.#append(number, other);
-        return;
-      }
+      this.#end(number);
+      return;
     }
+    this.#lastError = error;
+    this.#devices[number] = nowhere;
+    const { data, spare } = this.shape.code;
+    // Falls back to slow devices.
+    const other = () => this.#untried(data + spare) ?? this.#untried(Number.POSITIVE_INFINITY);
+    this.#moveOn(number, this.#verdict === 'insufficient' ? undefined : other());
+  }
+
+  /** Sends a fragment to another device, or leaves it out. */
+  #moveOn(number: number, device: number | undefined): void {
+    this.#devices[number] = device ?? nowhere;
+    if (device === undefined) this.#end(number);
+    else this.#append(number, device);
+  }
+
+  #end(number: number): void {
+    this.#isPending[number] = false;
     this.#pending -= 1;
     this.#decide(null);
     assert(this.#pending > 0 || this.#verdict !== 'open', 'the last answer decides a stripe');
     if (this.#pending === 0) this.#listener.answered(this);
   }
 
-  /** A usable device that was not sent a fragment of this stripe, in the emptiest zone. */
-  #anotherDevice(): number | undefined {
+  /** A device that was not sent a fragment of this stripe, in the emptiest zone. See `usable`. */
+  #untried(least: number): number | undefined {
     const { choice } = this.#deps;
-    const { code } = this.shape;
     const held = this.#devices.filter((device) => device !== nowhere);
-    const best = (least: number): number | undefined => {
-      const free = choice.usable(least).filter((device) => !this.#tried.has(device));
-      return leastCrowded(free, held, choice.zones());
-    };
-    // Falls back to slow devices.
-    return best(code.data + code.spare) ?? best(Number.POSITIVE_INFINITY);
+    const free = choice.usable(least).filter((device) => !this.#tried.has(device));
+    return leastCrowded(free, held, choice.zones());
   }
 
   #decide(refusal: ThemisError | null): void {

@@ -1,8 +1,7 @@
 /** The dependencies and settings of a DeviceSet. */
 
-import type { DiskMeter } from '../../runtime/io/index.js';
 import type { FileRepairListener } from '../../runtime/base/index.js';
-import type { FileSystem, Runtime } from '../../runtime/io/index.js';
+import type { DiskMeter, FileSystem, Runtime } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Owner } from './device-identity.js';
 import type { LockFolder } from './device-locks.js';

@@ -2,7 +2,7 @@
  * Fragments of large values at one node of a cluster, in this process or behind a connection: the
  * cluster's counterpart of a device. Calls fail with a ThemisError when the node is unreachable.
  */
-import type { BlobExtent, SharedSlab } from '../../storage/blob/index.js';
+import type { BlobExtent } from '../../storage/blob/index.js';
 import type { ExpectedFragment, FragmentMemory, FragmentName } from '../../storage/device/index.js';
 
 /** A sealed fragment in memory, as it lies on its device. */
@@ -10,13 +10,8 @@ export interface SealedBytes {
   readonly memory: FragmentMemory;
   readonly offset: number;
   readonly bytes: number;
-}
-
-/** Room for a sealed fragment, in memory that compute threads share. */
-export interface SealedRoom {
-  readonly slab: SharedSlab;
-  readonly offset: number;
-  readonly bytes: number;
+  /** Once false, the memory has another use, and the append must not begin. */
+  readonly isWanted?: (() => boolean) | undefined;
 }
 
 /**
@@ -45,10 +40,14 @@ export interface FragmentNode {
   readonly isReachable: boolean;
   /** The node is leaving the cluster, so its fragments must move elsewhere. */
   readonly isLeaving: boolean;
-  /** Resolves when the fragment is durable; its memory stays as it is until then. */
+  /** Resolves when the fragment is durable; its memory stays as it is while it is wanted. */
   append(name: FragmentName, sealed: SealedBytes): Promise<void>;
-  /** Copies a fragment to the room; false when the node has none that is sound. */
-  read(expected: ExpectedFragment, room: SealedRoom): Promise<boolean>;
+  /** Lends the sealed fragment to `use`; false when the node has none that is sound. */
+  read(
+    expected: ExpectedFragment,
+    bytes: number,
+    use: (sealed: Uint8Array) => void,
+  ): Promise<boolean>;
   /** Returns a presence map per manifest: byte i is 1 if this node stores fragment i. */
   find(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Uint8Array[]>;
   /**

@@ -229,8 +229,8 @@ const commitSteps: Steps = {
 
 function readFragment(bytes: number): Promise<unknown> {
   const slab = { bytes: b('......') };
-  const room = { slab, offset: 1, bytes } as never;
-  return fragments.read({ ...fragment, digest: 300 }, room).then((isRead) => [isRead, slab]);
+  const use = (sealed: Uint8Array) => slab.bytes.set(sealed, 1);
+  return fragments.read({ ...fragment, digest: 300 }, bytes, use).then((isRead) => [isRead, slab]);
 }
 
 const nodeSteps: Steps = {

@@ -207,7 +207,9 @@ export class Failover {
       // Waits one round, so that gossip shows whether the other disks are slow, too.
       if (trouble !== null && engine.logState !== 'hung') this.#transfers.offSlowDisk(engine);
     } else if (trouble === null) {
-      events.record('info', 'disk recovered', `The disk of node ${peer} is in time again.`, { peer });
+      events.record('info', 'disk recovered', `The disk of node ${peer} is in time again.`, {
+        peer,
+      });
     } else {
       const message = `Node ${peer}: ${diskTroubleText(trouble)}. Nodes with better disks take the lead.`;
       const level = trouble.state === 'hung' ? 'error' : 'warn';

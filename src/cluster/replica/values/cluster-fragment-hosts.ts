@@ -221,13 +221,10 @@ class ValueOnNodes implements LocatedValue {
   /** A node verifies each fragment that it reads, and deletes a damaged one. */
   async verify(name: FragmentName, { place }: FragmentCopy): Promise<string | null> {
     const { manifest } = this;
-    const { slab } = this.#deps;
     const bytes = fragmentStride(manifest, name.stripe);
-    return slab.withSlot(bytes, async (offset) => {
-      const expected = { ...name, digest: digestOf(manifest, name) };
-      const isSound = await this.#node(place).read(expected, { slab, offset, bytes });
-      return isSound ? null : `node ${place} has no sound copy`;
-    });
+    const expected = { ...name, digest: digestOf(manifest, name) };
+    const isSound = await this.#node(place).read(expected, bytes, () => undefined);
+    return isSound ? null : `node ${place} has no sound copy`;
   }
 
   async drop(name: FragmentName, { place }: FragmentCopy): Promise<void> {

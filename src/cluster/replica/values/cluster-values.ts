@@ -104,6 +104,8 @@ export class ClusterValues implements ValueService, ServedValues {
   readonly #search: FragmentSearch;
   /** Staged values that a write may still refer to. */
   readonly #kept: RecentValues;
+  /** See GatheringDeps. */
+  readonly #late = new Set<number>();
   #isClosed = false;
 
   constructor(deps: ClusterValuesDeps) {
@@ -347,7 +349,13 @@ export class ClusterValues implements ValueService, ServedValues {
 
   get #gathering(): GatheringDeps {
     const { backend, clusterId } = this.#deps;
-    return { slab: this.#slab, compute: backend.blobCompute, clusterId };
+    return {
+      slab: this.#slab,
+      compute: backend.blobCompute,
+      clusterId,
+      timers: backend.timers,
+      late: this.#late,
+    };
   }
 
   #decode(manifest: Uint8Array): Manifest {

@@ -4,7 +4,7 @@
  */
 
 import type { ReportWork } from '../../../runtime/background/index.js';
-import { harmless, must, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, must, ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { SystemError } from '../../../runtime/io/index.js';
 import {
@@ -31,7 +31,6 @@ import type {
   Obstacle,
   RepairFence,
   SealedBytes,
-  SealedRoom,
 } from '../../../store/contract/index.js';
 import { type Backend, formerDevices } from '../../../store/core/index.js';
 import { RecentValues } from './recent-values.js';
@@ -54,8 +53,11 @@ export interface LocalFragmentsDeps {
  */
 export class LocalFragments implements FragmentNode {
   readonly #deps: LocalFragmentsDeps;
-  /** Buffers for fragments that arrive from other nodes. */
+  /** Threads use no other memory, so a hung disk holds none of the node's reads and writes. */
   readonly #slab: SharedSlab;
+  /** Reads in compute threads. If all of them hang, a thread is left for other tasks. */
+  #reads = 0;
+  readonly #readEnds = new Waiters();
   #opening: Promise<DeviceSet> | null = null;
   #opened: DeviceSet | null = null;
   #isClosed = false;
@@ -111,7 +113,16 @@ export class LocalFragments implements FragmentNode {
     ];
   }
 
-  async append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
+  append(name: FragmentName, { memory, offset, bytes, isWanted }: SealedBytes): Promise<void> {
+    return this.#slab.withSlot(bytes, async (own) => {
+      if (isWanted?.() === false) return;
+      this.#slab.bytes.set(memory.bytes.subarray(offset, offset + bytes), own);
+      await this.#store(name, own, bytes);
+    });
+  }
+
+  /** Appends the fragment at this offset of the slab. */
+  async #store(name: FragmentName, offset: number, bytes: number): Promise<void> {
     const devices = await this.#open();
     this.recent.touch(name.blob);
     await devices.startGeneration(0);
@@ -126,7 +137,7 @@ export class LocalFragments implements FragmentNode {
       const at = (name.stripe + name.number + i) % usable.length;
       const { number } = must(usable[at], 'it is one of them');
       const error = await new Promise<ThemisError | null>((done) => {
-        devices.append(number, name, memory, offset, bytes, done);
+        devices.append(number, name, this.#slab, offset, bytes, done);
       });
       if (error === null) return;
       failure = error;
@@ -151,20 +162,22 @@ export class LocalFragments implements FragmentNode {
         expected: { ...name, digest },
       });
       if (why !== null) throw notSound(name, why);
-      await this.append(name, { memory: this.#slab, offset, bytes });
+      await this.#store(name, offset, bytes);
     });
   }
 
   /** A copy of a fragment for another node; undefined if there is no sound one. */
-  copied(expected: ExpectedFragment, bytes: number): Promise<Uint8Array | undefined> {
-    return this.#readIntoSlab(expected, bytes, (offset) => {
-      return this.#slab.bytes.slice(offset, offset + bytes);
+  async copied(expected: ExpectedFragment, bytes: number): Promise<Uint8Array | undefined> {
+    let copy: Uint8Array | undefined;
+    await this.read(expected, bytes, (sealed) => {
+      copy = new Uint8Array(sealed);
     });
+    return copy;
   }
 
   /** Reads and verifies a fragment, and deletes it when it is damaged. */
   async isSound(expected: ExpectedFragment, bytes: number, report?: ReportWork): Promise<boolean> {
-    const isSound = (await this.#readIntoSlab(expected, bytes, () => true, report)) === true;
+    const isSound = await this.read(expected, bytes, () => undefined, report);
     this.metrics?.readBytes.add(bytes);
     if (isSound) this.metrics?.fragmentsVerified.inc();
     return isSound;
@@ -172,7 +185,32 @@ export class LocalFragments implements FragmentNode {
 
   async read(
     expected: ExpectedFragment,
-    { slab, offset, bytes }: SealedRoom,
+    bytes: number,
+    use: (sealed: Uint8Array) => void,
+    report?: ReportWork,
+  ): Promise<boolean> {
+    if (bytes > limits.fragmentsArrivingBytes) return false;
+    const { blobCompute, disk } = this.#deps.backend;
+    while (this.#reads >= blobCompute.threads) await this.#readEnds.wait();
+    this.#reads++;
+    try {
+      return await this.#slab.withSlot(bytes, async (offset) => {
+        const read = this.#readInto(expected, offset, bytes, report);
+        if (!(await disk.lane('reads of large values').time(read, report !== undefined)))
+          return false;
+        use(this.#slab.bytes.subarray(offset, offset + bytes));
+        return true;
+      });
+    } finally {
+      this.#reads--;
+      this.#readEnds.wake();
+    }
+  }
+
+  async #readInto(
+    expected: ExpectedFragment,
+    offset: number,
+    bytes: number,
     report?: ReportWork,
   ): Promise<boolean> {
     const devices = await this.openIfUsed();
@@ -186,7 +224,7 @@ export class LocalFragments implements FragmentNode {
       if (place === undefined) return false;
       const fragment = { place: devices.readPlace(place), expected, at: offset };
       const { clusterId } = identity;
-      const argument = { slab: slab.posted, clusterId, fragments: [fragment] };
+      const argument = { slab: this.#slab.posted, clusterId, fragments: [fragment] };
       const [read] = await backend.blobCompute.run('read-back', argument, report);
       if (read?.kind === 'ok') return true;
       const isThere = devices.places(expected).some((now) => isSamePlace(now, place));
@@ -299,19 +337,6 @@ export class LocalFragments implements FragmentNode {
     this.#fences.set(group, ballot);
   }
 
-  async #readIntoSlab<T>(
-    expected: ExpectedFragment,
-    bytes: number,
-    use: (offset: number) => T,
-    report?: ReportWork,
-  ): Promise<T | undefined> {
-    if (bytes > limits.fragmentsArrivingBytes) return undefined;
-    return this.#slab.withSlot(bytes, async (offset) => {
-      const isRead = await this.read(expected, { slab: this.#slab, offset, bytes }, report);
-      return isRead ? use(offset) : undefined;
-    });
-  }
-
   /** Deletes a damaged fragment; the leader of its shard rebuilds it. */
   #deleteDamaged(
     devices: DeviceSet,
@@ -355,6 +380,7 @@ export class LocalFragments implements FragmentNode {
     const { fileSystem, clock, timers, random } = backend;
     const devices = await DeviceSet.open({
       ...identity,
+      disk: backend.disk,
       fileSystem,
       clock,
       timers,

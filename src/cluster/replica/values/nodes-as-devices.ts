@@ -24,12 +24,13 @@ export function nodesAsDevices(
         isFull: false,
       }));
     },
-    append(device, name, memory, offset, bytes, done) {
+    canWithdraw: true,
+    append(device, name, memory, offset, bytes, done, isWanted) {
       const node = nodes().find((one) => one.node === device);
       const appended =
         node === undefined
           ? Promise.reject(gone(device))
-          : sendFragment(kernel, node, name, { memory, offset, bytes });
+          : sendFragment(kernel, node, name, { memory, offset, bytes, isWanted });
       appended.then(
         () => done(null),
         (error: unknown) => done(asThemisError(error, `sending a fragment to node ${device}`)),

@@ -1,8 +1,11 @@
 /**
  * Fetches fragments of a stripe from nodes into the slab, and reconstructs those that no node has.
- * Every fragment is verified against the manifest.
+ * Every fragment is verified against the manifest. A fetch that takes `fragmentHedgeMs` is hedged:
+ * other fragments are fetched beside it, and its node is asked last until it answers.
  */
-import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type Timers, within } from '../../../runtime/io/index.js';
 import {
   type BlobCompute,
   digestOf,
@@ -23,6 +26,9 @@ export interface GatheringDeps {
   readonly slab: SharedSlab;
   readonly compute: BlobCompute;
   readonly clusterId: Uint8Array;
+  readonly timers: Timers;
+  /** The nodes that owe the answer to a hedged fetch. All reads of a node share the set. */
+  readonly late: Set<number>;
 }
 
 export interface StripeBuffer {
@@ -42,7 +48,10 @@ export function gather(
   return new Gathering(deps, slot).run(wanted);
 }
 
-/** Invariant: each failed attempt removes a source, so `run` ends. */
+/**
+ * Invariants: each failed attempt removes a source; no fetch writes to the slot while a thread
+ * joins the stripe, or after `run` has ended.
+ */
 class Gathering {
   readonly #stride: number;
   readonly #deps: GatheringDeps;
@@ -53,6 +62,9 @@ class Gathering {
   readonly #sources: FragmentNode[][];
   /** Fragments in the slot, and the node that sent each. */
   readonly #fetched = new Map<number, FragmentNode>();
+  /** Running fetches, by fragment. */
+  readonly #asked = new Map<number, { readonly node: number; readonly ended: Promise<void> }>();
+  #takesFragments = true;
 
   constructor(deps: GatheringDeps, { manifest, stripe, offset, holders }: StripeBuffer) {
     const { data, parity } = manifest;
@@ -62,64 +74,95 @@ class Gathering {
     this.#offset = offset;
     this.#stride = fragmentStride(manifest, stripe);
     const first = stripe * (data + parity);
+    const rankOf = ({ node }: Holder): number => Number(deps.late.has(node.node));
+    const sorted = holders.toSorted((a, b) => rankOf(a) - rankOf(b));
     this.#sources = Array.from({ length: data + parity }, (_, number) => {
-      return holders.filter(({ found }) => found[first + number] === 1).map(({ node }) => node);
+      return sorted.filter(({ found }) => found[first + number] === 1).map(({ node }) => node);
     });
   }
 
   async run(wanted: readonly number[]): Promise<void> {
-    for (;;) {
-      const sourcesBefore = this.#sourceCount;
-      const made = wanted.filter((number) => !this.#isAvailable(number));
-      const needed = made.length === 0 ? wanted : this.#sourcesFor(wanted);
-      const fetched = needed.filter((number) => !this.#fetched.has(number));
-      const came = await Promise.all(fetched.map((number) => this.#fetch(number)));
-      if (came.every(Boolean) && (await this.#join(needed, made))) return;
-      assert(this.#sourceCount < sourcesBefore, 'each failed attempt removes a source');
+    try {
+      for (;;) {
+        const present = this.#enough(wanted, (number) => this.#fetched.has(number));
+        this.#takesFragments = present === null;
+        if (present === null) await this.#fetchMore(wanted);
+        else if (
+          await this.#join(
+            present,
+            wanted.filter((one) => !present.includes(one)),
+          )
+        )
+          return;
+      }
+    } finally {
+      this.#takesFragments = false;
     }
   }
 
-  get #sourceCount(): number {
-    return this.#sources.reduce((sum, nodes) => sum + nodes.length, 0);
+  /** The wanted fragments if all are usable, or else `data` usable ones, wanted ones first. */
+  #enough(wanted: readonly number[], isUsable: (number: number) => boolean) {
+    if (wanted.every(isUsable)) return wanted;
+    const first = wanted.filter(isUsable);
+    const rest = [...this.#sources.keys()].filter((one) => isUsable(one) && !wanted.includes(one));
+    const count = Math.max(this.#manifest.data, first.length);
+    return first.length + rest.length < count ? null : [...first, ...rest].slice(0, count);
   }
 
-  #isAvailable(number: number): boolean {
-    return this.#fetched.has(number) || must(this.#sources[number], 'a list for each').length > 0;
+  /** Resolves when a fetch has ended, or has become late. Without enough timely nodes it asks all. */
+  async #fetchMore(wanted: readonly number[]): Promise<void> {
+    const { timers, late } = this.#deps;
+    const isAvailable = (one: number) => this.#fetched.has(one) || this.#sourcesOf(one).length > 0;
+    const isTimely = (one: number): boolean => {
+      const node = this.#asked.get(one)?.node ?? this.#sourcesOf(one)[0]?.node;
+      return this.#fetched.has(one) || (node !== undefined && !late.has(node));
+    };
+    const available = [...this.#sources.keys()].filter(isAvailable);
+    if (this.#enough(wanted, isAvailable) === null) throw this.#lost(available.length);
+    for (const number of this.#enough(wanted, isTimely) ?? available) {
+      if (!this.#fetched.has(number) && !this.#asked.has(number)) this.#fetch(number);
+    }
+    const asked = [...this.#asked.values()];
+    const first = Promise.race(asked.map(({ ended }) => ended));
+    if (asked.every(({ node }) => late.has(node))) return first;
+    await within(timers, limits.fragmentHedgeMs, first, () => {
+      for (const { node } of this.#asked.values()) late.add(node);
+    });
   }
 
-  /** Chooses the `data` fragments to reconstruct from, wanted ones first. */
-  #sourcesFor(wanted: readonly number[]): number[] {
-    const { data } = this.#manifest;
-    const available = [...this.#sources.keys()].filter((number) => this.#isAvailable(number));
-    const first = available.filter((number) => wanted.includes(number));
-    const rest = available.filter((number) => !wanted.includes(number));
-    if (available.length >= data) return [...first, ...rest].slice(0, Math.max(data, first.length));
+  #sourcesOf(number: number): FragmentNode[] {
+    return must(this.#sources[number], 'a list for each');
+  }
+
+  #lost(available: number): ThemisError {
     const message =
-      `Stripe ${this.#stripe} of a large value needs ${data} of its fragments, and nodes that ` +
-      `answer have ${available.length} undamaged. Bring nodes back if any are away, or else ` +
+      `Stripe ${this.#stripe} of a large value needs ${this.#manifest.data} of its fragments, and ` +
+      `nodes that answer have ${available} undamaged. Bring nodes back if any are away, or else ` +
       'restore the value.';
-    throw new ThemisError('THEMIS_BLOB_LOST', message);
+    return new ThemisError('THEMIS_BLOB_LOST', message);
   }
 
-  async #fetch(number: number): Promise<boolean> {
-    const sources = must(this.#sources[number], 'a list for each');
+  #fetch(number: number): void {
+    const { slab, late } = this.#deps;
+    const sources = this.#sourcesOf(number);
     const node = must(sources[0], 'it is available');
     const name = { blob: this.#manifest.blob, stripe: this.#stripe, number };
-    const room = {
-      slab: this.#deps.slab,
-      offset: this.#offset + number * this.#stride,
-      bytes: this.#stride,
+    const take = (sealed: Uint8Array): void => {
+      if (!this.#takesFragments) return;
+      slab.bytes.set(sealed, this.#offset + number * this.#stride);
+      this.#fetched.set(number, node);
     };
-    try {
-      if (await node.read({ ...name, digest: digestOf(this.#manifest, name) }, room)) {
-        this.#fetched.set(number, node);
-        return true;
-      }
-    } catch (error) {
+    const end = (isSound: boolean): void => {
+      this.#asked.delete(number);
+      late.delete(node.node);
+      if (!isSound && sources[0] === node) sources.shift();
+    };
+    const expected = { ...name, digest: digestOf(this.#manifest, name) };
+    const ended = node.read(expected, this.#stride, take).then(end, (error: unknown) => {
+      end(false);
       if (!isThemisError(error)) throw error;
-    }
-    sources.shift();
-    return false;
+    });
+    this.#asked.set(number, { node: node.node, ended });
   }
 
   /** False if a fragment fails verification; the next round fetches it from another node. */
@@ -142,7 +185,7 @@ class Gathering {
     });
     for (const { number } of wrong) {
       this.#fetched.delete(number);
-      must(this.#sources[number], 'a list for each').shift();
+      this.#sourcesOf(number).shift();
     }
     return wrong.length === 0;
   }

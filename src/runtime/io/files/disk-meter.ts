@@ -50,7 +50,9 @@ export class DiskMeter {
 
 /** As a phrase that follows the name of a node or store. */
 export function diskTroubleText({ state, calls }: DiskTrouble): string {
-  return state === 'hung' ? `its disk hangs: ${calls} do not end` : `its disk is slow: ${calls} end late`;
+  return state === 'hung'
+    ? `its disk hangs: ${calls} do not end`
+    : `its disk is slow: ${calls} end late`;
 }
 
 export class DiskLane {

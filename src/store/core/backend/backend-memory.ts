@@ -7,14 +7,13 @@
  * for space on a full disk).
  */
 
-import { DiskMeter } from '../../../runtime/io/index.js';
-import { withTimedReads } from '../../../storage/state/index.js';
 import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { KiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import {
   alignedBytes,
+  DiskMeter,
   type FileSystem,
   isTransient,
   queueMicrotask,
@@ -34,6 +33,7 @@ import {
   runDeviceTaskOn,
 } from '../../../storage/device/index.js';
 import type { KeyValueStores } from '../../../storage/state/index.js';
+import { withTimedReads } from '../../../storage/state/index.js';
 import type { CheckedState } from '../../../storage/tables/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
 import { startLog } from '../log/log-service.js';

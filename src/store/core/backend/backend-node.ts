@@ -1,7 +1,5 @@
 /** The production backend: a log thread, a state thread, compute threads, real files. */
 
-import { DiskMeter } from '../../../runtime/io/index.js';
-import { withTimedReads } from '../../../storage/state/index.js';
 import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { limits, type MemoryPlan, planMemory } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
@@ -10,6 +8,7 @@ import {
   atEndOfTick,
   type BackgroundFiles,
   type Clock,
+  DiskMeter,
   MemoryNetwork,
   type Network,
   nodeBackgroundFiles,
@@ -42,7 +41,7 @@ import {
 } from '../../../runtime/pool/index.js';
 import type { BlobReply } from '../../../storage/blob/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
-import { classicLevel, openLevelStore } from '../../../storage/state/index.js';
+import { classicLevel, openLevelStore, withTimedReads } from '../../../storage/state/index.js';
 import { tableFiles } from '../../../storage/tables/index.js';
 import {
   createPreparationPool,

@@ -7,7 +7,14 @@ import type { BackgroundScheduler, ReportWork } from '../../../runtime/backgroun
 import type { ThemisError } from '../../../runtime/base/index.js';
 import type { MemoryPlan } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
-import type { Clock, DiskMeter, FileSystem, HostMeter, Runtime, Timing } from '../../../runtime/io/index.js';
+import type {
+  Clock,
+  DiskMeter,
+  FileSystem,
+  HostMeter,
+  Runtime,
+  Timing,
+} from '../../../runtime/io/index.js';
 import type {
   FragmentReads,
   LoadedCodingKernel,

@@ -106,7 +106,7 @@ test('the ratchet moves once all nodes are upgraded, and keeps earlier nodes out
   assert.equal(raisedLevel({ ...founded, nodes }, answers(own, own)), { level: own });
 
   const join = (featureLevel: number) => {
-    const request = { address: 'd:1', zone: '', former: null, featureLevel };
+    const request = { address: 'd:1', zone: '', former: null, featureLevel, requestId: '' };
     return leaderOf(directory, () => [])
       .join(request)
       .then(({ level }) => level, codeOf);

@@ -47,6 +47,8 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1, isOwned = t
     parityWanted: () => parity,
     slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),
     compute: {} as BlobCompute,
+    timers: memoryTimers(new ManualClock()),
+    late: new Set(),
     clusterId: new Uint8Array(16),
     kernel,
     nodes: () => nodes,

@@ -77,9 +77,9 @@ test('a range is read from the stripes that hold it', async () => {
     const { fragments } = must(node, 'it runs').largeValues;
     fragments.isSound = async () => true; // Nodes verify their own meanwhile.
     const own = fragments.read.bind(fragments);
-    fragments.read = (expected, room) => {
+    fragments.read = (expected, ...rest) => {
       read.add(expected.stripe);
-      return own(expected, room);
+      return own(expected, ...rest);
     };
   }
   const client = await connect();
