@@ -4,6 +4,7 @@
  */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { namingWrittenKey } from '../../storage/blob/index.js';
 import type { BlobDraft, ByteRange } from '../../storage/blob/index.js';
 import { blobOf } from '../../storage/state/index.js';
 import type { ShardService, ValueChunks } from '../../store/contract/index.js';
@@ -97,7 +98,7 @@ export class RoutedValues implements BlobSink {
     begun?: Uint8Array,
   ): Promise<BlobDraft> {
     const manifest = await service.values.stage(chunks, begun, key).catch((error: unknown) => {
-      throw isThemisError(error, 'THEMIS_CLOSED') ? stopped(error) : error;
+      throw isThemisError(error, 'THEMIS_CLOSED') ? stopped(error) : namingWrittenKey(key, error);
     });
     const blob = blobOf(manifest);
     this.#staged.set(blob, service);

@@ -41,7 +41,7 @@ export class CallAttempt {
       // Whole milliseconds: Node keeps a list of timers for each distinct delay.
       const delayMs = Math.ceil(this.deadline.leftMs);
       const late = (): void => {
-        const message = `${this.peer} did not answer in time; retry, or give the call more time.`;
+        const message = `${this.peer} did not answer in time. Check that it runs and can be reached, and retry.`;
         reject(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
         this.abort();
       };

@@ -54,9 +54,9 @@ export function confinedError(error: unknown): ThemisError {
   });
 }
 
-/** Keeps the numbers, and so the verdict, but no sentence. */
+/** Keeps the numbers, and so the verdict, but no sentence that may quote a key. */
 export function confinedReport(report: NodeReport): NodeReport {
-  const { findings, problems, shards, oldestSnapshot, split, archive, notStoring } = report;
+  const { findings, problems, shards, oldestSnapshot, split, archive } = report;
   const hidden = `A node has a problem. ${withheld}`;
   return {
     ...report,
@@ -70,6 +70,5 @@ export function confinedReport(report: NodeReport): NodeReport {
     ...(oldestSnapshot && { oldestSnapshot: { ...oldestSnapshot, client: undefined } }),
     ...(split && { split: { ...split, failure: split.failure && withheld } }),
     ...(archive && { archive: { ...archive, problem: archive.problem && withheld } }),
-    notStoring: notStoring && 'it has a fault',
   };
 }

@@ -75,12 +75,14 @@ export abstract class AttemptShell implements Attempt {
   #starts: ScanStarts | null = null;
   /** The expiries of the values that were read, by the names of their keys; null for none. */
   #expiries: Map<string, number> | null = null;
+  /** The keys of each read that has no answer yet. */
+  #reading: Set<readonly Uint8Array[]> | null = null;
 
-  abstract getMany(
+  protected abstract readMany(
     keys: readonly Uint8Array[],
     keysOnly?: boolean,
   ): Promise<(Buffer | undefined)[]>;
-  abstract versionOf(key: Uint8Array): Promise<number>;
+  protected abstract readVersion(key: Uint8Array): Promise<number>;
   abstract iterate(range: KeyRange): StoreCursor;
   abstract commit(operations: readonly TransactionOperation[]): Promise<void>;
 
@@ -100,6 +102,32 @@ export abstract class AttemptShell implements Attempt {
   async get(key: Uint8Array): Promise<Buffer | undefined> {
     const [value] = await this.getMany([key]);
     return value;
+  }
+
+  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
+    return this.#noted(keys, this.readMany(keys, keysOnly));
+  }
+
+  versionOf(key: Uint8Array): Promise<number> {
+    return this.#noted([key], this.readVersion(key));
+  }
+
+  /** For the message of a timeout: the oldest read without an answer, or else an unfinished scan. */
+  get awaited(): { readonly keys: readonly Uint8Array[] } | { readonly from: Uint8Array } | null {
+    const [keys] = this.#reading ?? [];
+    if (keys !== undefined) return { keys };
+    const [span] = this.#partlyRead?.keys() ?? [];
+    return span === undefined || !this.#cursors?.size ? null : { from: keyOf(span.low) };
+  }
+
+  async #noted<T>(keys: readonly Uint8Array[], read: Promise<T>): Promise<T> {
+    this.#reading ??= new Set();
+    this.#reading.add(keys);
+    try {
+      return await read;
+    } finally {
+      this.#reading.delete(keys);
+    }
   }
 
   expiryOf(key: Uint8Array): number | undefined {

@@ -1,5 +1,6 @@
 /** Runs the callbacks of transactions, each with a timeout. */
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { assert, printableText, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { RunningAttempt } from './attempts.js';
 
@@ -56,7 +57,7 @@ export class RunningCallbacks {
       else attempt.commit([]).then(() => fail(error), fail);
     };
     const leftMs = Math.max(0, timeoutMs - Math.floor(elapsedMs));
-    const timer = this.#timers.after(leftMs, () => interrupt(outOfTime(timeoutMs)));
+    const timer = this.#timers.after(leftMs, () => interrupt(outOfTime(timeoutMs, attempt)));
     // Register first: the callback may close the store synchronously.
     this.#running[index] = interrupt;
     try {
@@ -67,10 +68,22 @@ export class RunningCallbacks {
   }
 }
 
-function outOfTime(timeoutMs: number): ThemisError {
-  const message =
-    `The transaction did not end within ${timeoutMs} ms; nothing was written. It waited for ` +
-    'its callback, for a locked key, or for nodes that do not answer (see health()). Await only ' +
-    'the database inside of it, or allow more time with `timeoutMs`.';
-  return new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+function outOfTime(timeoutMs: number, { awaited }: RunningAttempt): ThemisError {
+  const message = `The transaction did not end within ${timeoutMs} ms; nothing was written.`;
+  return new ThemisError('THEMIS_DEADLINE_EXCEEDED', `${message} ${causeText(awaited)}`);
+}
+
+function causeText(awaited: RunningAttempt['awaited']): string {
+  const advice = 'Await only the database inside of it, or allow more time with `timeoutMs`.';
+  if (awaited === null) return `Its callback was waiting for no read of \`tx\`. ${advice}`;
+  const quoted = (key: Uint8Array = new Uint8Array(0)) => {
+    return `"${printableText(key.subarray(0, limits.eventKeyBytesMax))}"`;
+  };
+  if ('from' in awaited) return `Its scan from ${quoted(awaited.from)} had not ended. ${advice}`;
+  const [first, ...others] = awaited.keys;
+  const keys = others.length === 0 ? '' : ` and ${others.length} more`;
+  return (
+    `It was reading the key ${quoted(first)}${keys}. health() names a commit that stays ` +
+    'unfinished, and a node that does not answer; otherwise allow more time with `timeoutMs`.'
+  );
 }

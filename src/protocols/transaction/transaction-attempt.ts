@@ -104,7 +104,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return value;
   }
 
-  async getMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
+  protected async readMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
     const values = names.map((name) => this.writes.get(name));
@@ -120,7 +120,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   }
 
   /** Version of the stored value, 0 for none; this transaction's own writes have none yet. */
-  async versionOf(key: Uint8Array): Promise<number> {
+  protected async readVersion(key: Uint8Array): Promise<number> {
     this.checkCallback();
     const name = nameOf(key);
     const begun = await this.#begin(this.#shards.shardOf(key));

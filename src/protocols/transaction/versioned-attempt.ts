@@ -114,7 +114,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     return this.withWritten(this.#readSets.values(), this.#shards);
   }
 
-  async getMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
+  protected async readMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
     const own = names.map((name) => this.writes.get(name));
@@ -134,7 +134,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     });
   }
 
-  async versionOf(key: Uint8Array): Promise<number> {
+  protected async readVersion(key: Uint8Array): Promise<number> {
     this.checkCallback();
     const name = nameOf(key);
     const cached = this.#cache.get(name);

@@ -44,7 +44,7 @@ export type {
   PlaceZones,
   ValueCode,
 } from './fragment-hosts.js';
-export { chunksOfKey, namingKey, quotedKey, valueOfKey } from './lost-value.js';
+export { chunksOfKey, namingKey, namingWrittenKey, quotedKey, valueOfKey } from './lost-value.js';
 export { decodeManifest, digestOf, lengthOf, type Manifest, nonceBytes } from './manifest.js';
 export { readFrames } from './read-frames.js';
 export { isSamePlace } from './read-triage.js';

@@ -1,4 +1,4 @@
-/** Adds keys to errors about lost values; fragments carry only the blob number. */
+/** Adds keys to errors about lost and late values; fragments carry only the blob number. */
 import { bufferOf, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
@@ -11,6 +11,13 @@ export function quotedKey(key: Uint8Array): string {
 export function namingKey(key: Uint8Array, error: unknown): unknown {
   if (!isThemisError(error, 'THEMIS_BLOB_LOST')) return error;
   const message = `The value of the key ${quotedKey(key)} cannot be read. ${error.message}`;
+  return new ThemisError(error.code, message, error);
+}
+
+/** Adds the key to the timeout of a write; returns other errors as they are. */
+export function namingWrittenKey(key: Uint8Array, error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) return error;
+  const message = `The put of the key ${quotedKey(key)} failed. ${error.message}`;
   return new ThemisError(error.code, message, error);
 }
 

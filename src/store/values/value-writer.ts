@@ -16,7 +16,7 @@ import {
   must,
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { BlobDraft, BlobWriteStream } from '../../storage/blob/index.js';
+import { type BlobDraft, type BlobWriteStream, namingWrittenKey } from '../../storage/blob/index.js';
 import { isVersionFloor } from '../../storage/state/index.js';
 import { type FencedStore, RestoreFences } from '../contract/index.js';
 import {
@@ -190,7 +190,9 @@ export class ValueWriter {
     return this.order.queue({ operations, hooks }, modeOf(check), async (queued) => {
       const staging = operations.map((one) => {
         return one.type === 'put' && this.#isLarge(one)
-          ? blobs.write(one.key, one.value, false)
+          ? blobs.write(one.key, one.value, false).catch((error: unknown) => {
+ throw namingWrittenKey(one.key, error);
+})
           : null;
       });
       const own = operations.map((one, at) => {
@@ -244,7 +246,7 @@ export class ValueWriter {
       source.cancel();
       stream?.abort();
       rejected(error);
-      throw error;
+      throw signal?.aborted ? error : namingWrittenKey(key, error);
     } finally {
       signal?.removeEventListener('abort', abort);
       this.#sources.delete(source);
