@@ -179,6 +179,7 @@ export type {
   Activity,
   ArchiveStatus,
   AuditProgress,
+  ApplicationHealth,
   CriticalZone,
   DeviceStatus,
   GroupHealth,

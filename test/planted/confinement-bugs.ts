@@ -7,6 +7,14 @@ const test = 'test/network/confinement/hand-made-calls.test.js';
 
 export const confinementBugs: readonly PlantedBug[] = [
   {
+    name: 'one short disk refuses an application',
+    file: 'src/store/health/application-health.js',
+    find: `Math.ceil(replicas / 2)`,
+    replace: `1`,
+    test: 'test/network/confinement/disk-share.test.js',
+    expects: 'the largest sublevel takes no puts while a majority is short, and others go on',
+  },
+  {
     name: 'a watch of gRPC reserves no memory for its answer',
     file: 'src/network/rpc/server/method.js',
     find: `await call.reserve(bytesOfAnswer(response));`,

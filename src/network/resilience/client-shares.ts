@@ -20,6 +20,7 @@
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type SlicePace, SliceTurns } from '../../runtime/io/index.js';
+import { Applications } from './applications.js';
 import {
   type ResourceBounds,
   type ResourceName,
@@ -43,6 +44,8 @@ export interface ShareHolding {
 export interface ClientShare {
   /** Null for a caller that is not limited. */
   readonly client: string | null;
+  /** Those of the node. Absent for the callers of a whole store. */
+  readonly applications?: Applications;
   /** Throws the row's code. */
   take(resource: ResourceName, amount?: number, scope?: Scope): ShareHolding;
   /** For work that may be left out: null unless half of the limit stays free. */
@@ -77,6 +80,7 @@ export const unlimitedShare: ClientShare = {
 };
 
 export class ClientShares {
+  readonly applications = new Applications();
   readonly #time: LoopTiming;
   readonly #resources: Record<ResourceName, SharedResource> = { ...sharedResources };
   /** Has no ledger whose total is 0. */
@@ -107,7 +111,7 @@ export class ClientShares {
       const calledMs = this.#caller === share ? this.#otherCalledMs : this.#calledMs;
       return this.#time.clock.monotonicMs() - calledMs < limits.contendedMs ? turn : undefined;
     };
-    const share = client === null ? { ...unlimitedShare, pace } : this.#limited(client, pace);
+    const share = client === null ? { ...unlimitedShare, applications: this.applications, pace } : this.#limited(client, pace);
     return share;
   }
 
@@ -116,6 +120,7 @@ export class ClientShares {
     const rests = new WriteRests(this.#time, () => this.#shortCalls - ownShortCalls);
     const share: ClientShare = {
       client,
+      applications: this.applications,
       pace,
       write: (bytes, write) => (bytes > limits.sliceBytes ? rests.run(write) : write()),
       called: (bytes) => {

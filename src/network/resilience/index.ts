@@ -16,6 +16,7 @@
  *
  * May import: base, config, io, telemetry.
  */
+export { Applications } from './applications.js';
 export { CallAttempt } from './attempt.js';
 export type { CallOutcome } from './breaker.js';
 export { CallPolicy } from './call-policy.js';

@@ -3,7 +3,7 @@
  * at the node that a client calls, also through a relay. The bounds further inside, of a shard or
  * an arbiter, lie at or above `limit + reserve`, so a client meets its row first.
  *
- * These resources have no row, because no amount of them refuses another client:
+ * These resources have no row, because they have other bounds:
  *
  *   granted turns, pauses   end by a timer within a second
  *   prepared parts          count as `writes` during their call; the sweep aborts abandoned parts
@@ -11,6 +11,7 @@
  *   write sessions          a new session evicts the least recently used, whose client reopens it
  *   outcomes of commits     are kept for lost answers; the oldest then read as unknown
  *   memory of scans         each connection may always read one page: see scan-memory.ts
+ *   disk space              is measured, not taken: see store/health/application-health.ts
  *   staged values           take disk space only, until they expire
  *   long messages, answers  of a session are bounded for each connection
  */

@@ -19,7 +19,7 @@ const methodRows = new Map<string, readonly [SessionMethod, targets.RequestTarge
   ['/themis.v1.LeaseService/Write', [rows.commit, targets.ofFencedWrite]],
   ['/themis.v1.ShardingService/Batch', [rows.writeInSession, targets.ofBatch]],
   ['/themis.v1.ShardingService/Commit', [rows.commit, targets.ofCommit]],
-  ['/themis.v1.ShardingService/Delete', [rows.writeInSession, targets.ofKey]],
+  ['/themis.v1.ShardingService/Delete', [rows.writeInSession, targets.ofDeleted]],
   ['/themis.v1.ShardingService/Get', [rows.get, targets.ofKey]],
   ['/themis.v1.ShardingService/Increment', [rows.commit, targets.ofKey]],
   ['/themis.v1.ShardingService/Put', [rows.writeInSession, targets.ofKey]],
@@ -80,9 +80,9 @@ export function authorizeConfined(confinement: Confinement, method: string): voi
   confinement.requireRoles(method, row.right);
 }
 
-/** Throws THEMIS_PERMISSION_DENIED unless all targets of the decoded request are inside. */
-export function checkConfined(confinement: Confinement, method: string, request: unknown): void {
+/** Checks the targets of the decoded request, and throws as `checkTargets`. */
+export function checkConfined(confinement: Confinement, method: string, request: unknown, full?: readonly string[]): void {
   const [row, rule] = methodRows.get(method) ?? [];
   if (row === undefined || typeof rule !== 'function') return;
-  checkTargets(confinement, rolesIn(row.right), rule(request as never));
+  checkTargets(confinement, rolesIn(row.right), rule(request as never), full);
 }

@@ -13,6 +13,8 @@ type KeyedRequest = { readonly key: Uint8Array };
 
 export const ofKey = ({ key }: KeyedRequest): CallTarget[] => [{ kind: 'key', key }];
 
+export const ofDeleted = ({ key }: KeyedRequest): CallTarget[] => [{ kind: 'key', key, use: 'delete' }];
+
 export function ofKeys({ keys }: { readonly keys: readonly Uint8Array[] }): CallTarget[] {
   return keys.flatMap((key) => ofKey({ key }));
 }
@@ -30,7 +32,7 @@ export function ofBatch({ operations }: Pick<BatchRequest, 'operations'>): CallT
   return operations.flatMap(({ operation }) => {
     // The handler refuses an empty operation.
     if (operation === undefined) return [];
-    return ofKey(operation.$case === 'delete' ? { key: operation.value } : operation.value);
+    return operation.$case === 'delete' ? ofDeleted({ key: operation.value }) : ofKey(operation.value);
   });
 }
 
@@ -48,10 +50,8 @@ export function ofCommit({
   for (const { operation } of operations) {
     if (operation === undefined) continue;
     if (operation.$case === 'check') checks.push(operation.value);
-    else
-      written.push(
-        ...ofKey(operation.$case === 'delete' ? { key: operation.value } : operation.value),
-      );
+    else if (operation.$case === 'delete') written.push(...ofDeleted({ key: operation.value }));
+    else written.push(...ofKey(operation.value));
   }
   return withConditions(written, checks);
 }

@@ -26,6 +26,11 @@ export function lackingText(roles: readonly Role[]): string {
   return `It lacks the role ${roles.join(' and the role ')} there; use a certificate that has it`;
 }
 
+export function sublevelBounds(name: string): Pick<GrantedSublevel, 'prefix' | 'end'> {
+  const start = `!${name.replaceAll('/', '!!')}`;
+  return { prefix: `${start}!`, end: `${start}"` };
+}
+
 export class Confinement {
   readonly identity: ClientIdentity;
   /**
@@ -33,6 +38,8 @@ export class Confinement {
    * sessions and staged values. It is no secret, and survives a rotation of the certificate.
    */
   readonly owner: string;
+  /** The names of the sublevels in which it has the role `write`. */
+  readonly writable: readonly string[];
   readonly #sublevels: readonly GrantedSublevel[];
 
   /** Null unless the identity is confined. */
@@ -45,8 +52,10 @@ export class Confinement {
     const hash = createHash('sha256').update(identity.name).digest('base64url');
     this.owner = `${hash.slice(0, ownerCharacters)}_`;
     this.#sublevels = Array.from(identity.sublevels ?? [], ([name, roles]) => {
-      const start = `!${name.replaceAll('/', '!!')}`;
-      return { prefix: `${start}!`, end: `${start}"`, roles };
+      return { ...sublevelBounds(name), roles };
+    });
+    this.writable = [...(identity.sublevels ?? [])].flatMap(([name, roles]) => {
+      return roles.has('write') ? name : [];
     });
   }
 
@@ -86,8 +95,7 @@ export class Confinement {
 
   /** The likely cause of a refused key is a program or command that names no sublevel. */
   get #optionAdvice(): string {
-    const all = [...(this.identity.sublevels ?? [])];
-    const [name] = all.find(([, roles]) => roles.has('write')) ?? all[0] ?? [];
+    const [name] = [...this.writable, ...(this.identity.sublevels?.keys() ?? [])];
     return (
       `Name one of them, as in connect(nodes, { sublevel: '${name}' }) or --sublevel ${name}, or ` +
       'use another certificate'

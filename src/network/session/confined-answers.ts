@@ -55,11 +55,12 @@ export function confinedError(error: unknown): ThemisError {
 }
 
 /** Keeps the numbers, and so the verdict, but no sentence that may quote a key. */
-export function confinedReport(report: NodeReport): NodeReport {
+export function confinedReport(report: NodeReport, sublevels: readonly string[]): NodeReport {
   const { findings, problems, shards, oldestSnapshot, split, archive } = report;
   const hidden = `A node has a problem. ${withheld}`;
   return {
     ...report,
+    applications: report.applications?.filter(({ sublevel }) => sublevels.includes(sublevel)),
     findings: findings.length === 0 ? [] : [hidden],
     ...(problems && {
       problems: problems.length === 0 ? [] : [{ kind: 'sentence', text: hidden }],

@@ -41,6 +41,7 @@ import type {
   TableCall,
   TableHandlers,
 } from '../frames/index.js';
+import type { Applications } from '../resilience/index.js';
 import { type Confinement, type Role, rolesIn } from '../security/index.js';
 import { type CallTarget, writeSession } from './calls/arguments.js';
 import { handlersOf } from './calls/binding.js';
@@ -52,6 +53,7 @@ import {
   checkTargets,
   isOwnTransaction,
   mayRead,
+  sublevelFull,
   targetText,
 } from './confined-targets.js';
 import type { SessionGuard } from './session-guard.js';
@@ -79,6 +81,7 @@ export class ConfinedCalls {
   readonly #refused: (call: string) => void;
   readonly #owners: ConfinedOwners;
   readonly #coordinator: () => NodeCoordinator;
+  readonly #applications: Applications | undefined;
   /** The turns that this connection has taken, as `<shard> <ticket>`. */
   readonly #turns = new Set<string>();
   /** Resolves when the newest waiting write of a session begins; null if none waits. */
@@ -88,11 +91,13 @@ export class ConfinedCalls {
     { confinement, refused }: NonNullable<SessionGuard['confined']>,
     owners: ConfinedOwners,
     coordinator: () => NodeCoordinator,
+    applications?: Applications,
   ) {
     this.#confinement = confinement;
     this.#refused = refused;
     this.#owners = owners;
     this.#coordinator = coordinator;
+    this.#applications = applications;
   }
 
   /** `plain` must serve large values by `values`, and send only entries that pass `maySend`. */
@@ -108,7 +113,7 @@ export class ConfinedCalls {
         await this.#owners.record(this.#sessionClaim(shard, opened.session));
         return opened;
       },
-      report: () => run(methods.report).then(confinedReport),
+      report: () => run(methods.report).then((all) => confinedReport(all, this.#confinement.writable)),
     } satisfies Required<Pick<CallHandlers, Exclude<CustomName, ValueName>>>);
     const served: Record<number, Handler> = {};
     for (const [number, handler] of Object.entries(plain)) {
@@ -119,6 +124,7 @@ export class ConfinedCalls {
         throw confinedError(error);
       };
       served[method.number] = (body) => {
+        if (method.confined !== 'open') this.#applications?.called(this.#confinement.writable);
         try {
           return (confined(body) as Promise<Uint8Array | undefined>).catch(fail);
         } catch (error) {
@@ -145,6 +151,10 @@ export class ConfinedCalls {
     };
     return {
       stage: async (chunks, begun) => {
+        // The key comes later. A client with other sublevels is refused at its write.
+        const [first] = confinement.writable;
+        const isFull = confinement.writable.every((one) => this.#applications?.refused.includes(one));
+        if (first !== undefined && isFull) throw sublevelFull(first);
         if (begun !== undefined) {
           await requireOwn(begun);
           if (!(await owners.namings.renew(begun))) throw this.#namedTwice();
@@ -228,7 +238,7 @@ export class ConfinedCalls {
   #check(method: NamedMethod, shard: number, targets: readonly CallTarget[]): void {
     const roles = rolesIn(method.right);
     if (!targets.some(({ kind }) => kind === 'writeSession')) {
-      checkTargets(this.#confinement, roles, targets);
+      checkTargets(this.#confinement, roles, targets, this.#applications?.refused);
       return;
     }
     const claims: OwnerClaim[] = [];
@@ -238,7 +248,7 @@ export class ConfinedCalls {
       else return true;
       return false;
     });
-    checkTargets(this.#confinement, roles, others);
+    checkTargets(this.#confinement, roles, others, this.#applications?.refused);
     if (claims.every((claim) => this.#owners.isKnown(claim))) return;
     // `attachSession` and `keepValues` may wait for a record, which this call may not.
     const message = 'This node has not seen the session or value. Attach the session, and retry.';
@@ -293,6 +303,7 @@ export class ConfinedCalls {
       this.#confinement,
       rolesIn(right),
       must(takes[at], 'the row has it').targets(value),
+      this.#applications?.refused,
     );
   }
 

@@ -9,10 +9,10 @@
  */
 import { fenceKeyOf, leaseNameOf, recordKeyOf } from '../../protocols/leases/index.js';
 import { nameOf, receiptKey, transactionOf } from '../../protocols/transaction/index.js';
-import { compareBytes, type KeyRange, printableText } from '../../runtime/base/index.js';
+import { compareBytes, type KeyRange, printableText, ThemisError } from '../../runtime/base/index.js';
 import { isReserved, isVersionFloor } from '../../storage/state/index.js';
 import { restoreKey } from '../../store/contract/index.js';
-import { type Confinement, lackingText, type Role } from '../security/index.js';
+import { type Confinement, lackingText, type Role, sublevelBounds } from '../security/index.js';
 import type { CallTarget } from './calls/arguments.js';
 
 const read: readonly Role[] = ['read'];
@@ -24,11 +24,13 @@ const shownBytes = 64;
 /**
  * Throws THEMIS_PERMISSION_DENIED unless `roles` hold for every target; `read` suffices for one
  * that is only read. It refuses write sessions and manifests: see confined-owners.ts.
+ * Throws THEMIS_DISK_FULL for a put into one of the `full` sublevels.
  */
 export function checkTargets(
   confinement: Confinement,
   roles: readonly Role[],
   targets: readonly CallTarget[],
+  full: readonly string[] = [],
 ): void {
   for (const target of targets) {
     if (isAllowed(confinement, roles, target)) continue;
@@ -41,6 +43,20 @@ export function checkTargets(
       'certificate or "identities" names its sublevels';
     throw confinement.refusal('a transaction of this name', advice);
   }
+  for (const sublevel of roles.includes('write') ? full : []) {
+    const { prefix } = sublevelBounds(sublevel);
+    const grows = (one: CallTarget) => {
+      return one.kind === 'key' && one.use === undefined && nameOf(one.key).startsWith(prefix);
+    };
+    if (targets.some(grows)) throw sublevelFull(sublevel);
+  }
+}
+
+export function sublevelFull(sublevel: string): ThemisError {
+  const message =
+    `The disks run short, and the sublevel ${sublevel} holds most of them; nothing was written. ` +
+    'Delete entries there and call compactRange(), or add space.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
 }
 
 function isAllowed(confinement: Confinement, roles: readonly Role[], target: CallTarget): boolean {

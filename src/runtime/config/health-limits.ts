@@ -45,6 +45,12 @@ export const behindMs = 5_000;
 export const lagEntriesIgnored = 8;
 /** The same for replicas that report no lag in time. */
 export const lagEntriesOfUnmeasured = 1_000;
+/** Confined sublevels whose space and calls a node tracks. */
+export const applicationsMax = 100;
+/** The puts of such a sublevel are refused once it holds this many times the room that is left. */
+export const applicationRoomFactor = 8;
+/** The pause between two measurements of their space, as a multiple of the last one's duration. */
+export const applicationPauseFactor = 20;
 /** Problems that the sentence of a verdict names; its findings have all. */
 export const problemsInSentenceMax = 3;
 

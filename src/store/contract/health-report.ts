@@ -73,6 +73,18 @@ export interface Health {
   readonly activities: readonly Activity[];
   /** In a cluster, the sum over all replicas. Absent where no node reports it. */
   readonly audit?: AuditProgress;
+  /** The sublevels that confined clients write, the largest first. Absent without any. */
+  readonly applications?: readonly ApplicationHealth[];
+}
+
+export interface ApplicationHealth {
+  readonly sublevel: string;
+  /** About the bytes on the disks of all nodes that answer. */
+  readonly bytes: number;
+  /** Calls of its clients since those nodes started. */
+  readonly calls: number;
+  /** Its puts fail with THEMIS_DISK_FULL, so that the others keep room. */
+  readonly isRefused: boolean;
 }
 
 export interface CriticalZone {

@@ -60,8 +60,21 @@ export interface NodeReport {
   readonly split?: SplitReport | undefined;
   readonly audit?: AuditProgress | undefined;
   readonly copies?: readonly CopyReport[] | undefined;
+  /** Absent while no confined client is known. */
+  readonly applications?: readonly ApplicationReport[] | undefined;
   /** Absent at a node without an archive. */
   readonly archive?: ArchiveStatus;
+}
+
+/** A sublevel that confined clients write, at one node. */
+export interface ApplicationReport {
+  readonly sublevel: string;
+  /** About the bytes of its tables and large values on this node's disk. */
+  readonly bytes: number;
+  /** Calls of its clients at this node, since the node started. */
+  readonly calls: number;
+  /** It holds `applicationRoomFactor` times the room that this disk has left. */
+  readonly isCrowding: boolean;
 }
 
 export type ReportedFinding =

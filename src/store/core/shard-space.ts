@@ -44,10 +44,17 @@ export class ShardSpace implements StoreSpace {
     const { state, log } = this.#deps;
     if (compareBytes(start, end) >= 0) return 0;
     await state.client.tryToApply(log.committedIndex);
-    const stateBytes = await state.store.approximateBytes(toStoredKey(start), toStoredKey(end));
+    const { stateBytes, largeBytes } = await this.sizeOf(start, end);
+    return stateBytes + largeBytes;
+  }
+
+  /** Of the applied entries. `largeBytes` has the fragments on all devices or nodes. */
+  async sizeOf(start: Uint8Array, end: Uint8Array) {
+    const { store } = this.#deps.state;
+    const stateBytes = await store.approximateBytes(toStoredKey(start), toStoredKey(end));
     const isInside = (key: Uint8Array) =>
       compareBytes(start, key) <= 0 && compareBytes(key, end) < 0;
-    return stateBytes + (await this.#large(isInside)).bytes;
+    return { stateBytes, largeBytes: (await this.#large(isInside)).bytes };
   }
 
   /** The part of the bytes in the tables that lies before a key, from 0 to 1. */

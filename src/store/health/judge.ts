@@ -19,6 +19,7 @@ import {
   sumOfAudits,
 } from '../contract/index.js';
 import { clusterActivities, repairActivities } from './activities.js';
+import { applicationFindings, judgeApplications } from './application-health.js';
 import { awaitedForValues, blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { caveatsOf } from './caveats.js';
 import { findingSentence, joinShared } from './findings.js';
@@ -88,12 +89,14 @@ function judgeCluster(cluster: ClusterReport): Health {
   const damagedShards = shardsWithLostKeys(cluster);
   const outages = [...outagesOf(used), ...lostKeys(damagedShards), ...awaitedKeys(cluster)];
   const reported = cluster.nodes.flatMap(({ report: one }) => one?.problems ?? []);
+  const applications = judgeApplications(cluster);
   const problemsWith = (ofNodes: readonly ReportedFinding[]): string[] => [
     ...having('starting', 'expired', 'not storing', 'cut off').map(({ why }) => why),
     ...diskSentences(cluster, 'hung'),
     ...ofNodes.map(findingSentence),
     // After the findings, which may have its cause.
     ...having('damaged', 'behind').map(({ why }) => why),
+    ...applicationFindings(applications),
     ...missingReplicas(used, cluster),
     ...lackOfNodes(cluster),
     ...unequalLogs(cluster),
@@ -139,6 +142,7 @@ function judgeCluster(cluster: ClusterReport): Health {
       ...repairActivities(values, numbers),
     ],
     ...auditOf(cluster),
+    ...(applications.length > 0 && { applications }),
   };
 }
 

@@ -20,6 +20,7 @@ export interface HealthWatchDeps {
   readonly received: (report: NodeReport) => void;
   /** Called with the reports of each round that is judged. */
   readonly collected: (reports: readonly NodeReport[]) => void;
+  readonly judged: (health: Health) => void;
 }
 
 const levels = { healthy: 'info', degraded: 'warn', failed: 'error' } as const;
@@ -121,6 +122,7 @@ export class HealthWatch {
     });
     this.#deps.collected(nodes.flatMap(({ report }) => report ?? []));
     this.latest = judge({ kind: 'cluster', nodes, shards: placedShards(known) });
+    this.#deps.judged(this.latest);
     this.#record(this.latest, self);
     return this.latest;
   }

@@ -42,6 +42,7 @@ import type { NodeSlots } from '../directory/node-slots.js';
 import type { NodeCheck, NodeFailure, NodeStatus } from '../node.js';
 import type { NodeEnvironment, NodeHandlers } from '../node-links.js';
 import type { NodePeers } from '../peers/node-peers.js';
+import { ApplicationSpace } from './application-space.js';
 import { CatchUp } from './catch-up.js';
 import { HealthWatch, reportedDirectory } from './health-watch.js';
 import {
@@ -63,6 +64,7 @@ export class NodeObserver {
   readonly #folder: string;
   readonly #events: NodeEvents;
   readonly #health: HealthWatch;
+  readonly #applications: ApplicationSpace;
   readonly #replicas = new ReplicaWatch();
   readonly #catchUps = new Map<number, CatchUp>();
   /** By group: its leader, and when the previous leader was lost (monotonic). */
@@ -95,6 +97,7 @@ export class NodeObserver {
     environment.events.node = record.current?.self.node ?? null;
     countRepairs(environment.events, this.#arena);
     this.#hasCaughtUp = environment.isObserved !== true;
+    this.#applications = new ApplicationSpace(node);
     this.#health = new HealthWatch({
       timers: environment.timers,
       events: environment.events,
@@ -102,6 +105,7 @@ export class NodeObserver {
       directory: () => (record.current?.revision === 0 ? null : record.current),
       report: () => this.report(),
       collected: (reports) => environment.archiver?.observe(reports),
+      judged: (health) => this.#applications.judged(health),
       received: ({ groups }) => {
         for (const { group, role, commit } of groups) {
           if (role === 'leader') this.#sample(group, commit);
@@ -135,7 +139,8 @@ export class NodeObserver {
   signs(): string {
     const { gossip, engine } = this.#node;
     const { count, losses } = engine?.largeValues.fragments ?? {};
-    const disk = [engine?.logState, engine?.diskTrouble?.state, engine?.isDiskFull, count, losses];
+    const crowding = this.#applications.report()?.map(({ isCrowding }) => isCrowding);
+    const disk = [crowding, engine?.logState, engine?.diskTrouble?.state, engine?.isDiskFull, count, losses];
     const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
     return [...disk, ...peers, ...this.#security(), ...this.#stuckCommits()].join();
   }
@@ -183,7 +188,7 @@ export class NodeObserver {
     const { archiver } = this.#node.environment;
     const archive = archiver ? await arenaText(archiver.metrics()) : '';
     const ofShards = await (engine?.metricsText() ?? this.#waitingText());
-    const ofNode = await scrapeText(scrapeOf(this.#arena, [zoneFamily(this.latest)]));
+    const ofNode = await scrapeText(scrapeOf(this.#arena, [zoneFamily(this.latest), ...this.#applications.families()]));
     return ofShards + ofNode + archive;
   }
 
@@ -294,6 +299,7 @@ export class NodeObserver {
       hasVersionFloors: true,
       audit: engine?.node.audit,
       copies: engine?.node.copies,
+      applications: this.#applications.report(),
       ...(archive && { archive }),
     };
   }
@@ -351,6 +357,7 @@ export class NodeObserver {
     }
     this.groupsChanged();
     this.#followReadiness();
+    this.#applications.poll();
     if (this.#node.environment.isObserved) void this.#pollRestore();
     this.#events.peers(awayNodes(peers), peers.nodes);
     this.#events.security(this.#security());

@@ -109,7 +109,10 @@ export function serviceOf({ path }: Method): string {
 /** Decodes a request. Throws THEMIS_PERMISSION_DENIED if it leaves its client's sublevels. */
 function permitted<T>(codec: MessageCodec<T>, bytes: Uint8Array, { path, peer }: ServerCall): T {
   const request = decoded(codec, bytes);
-  if (peer.confinement) checkConfined(peer.confinement, path, request);
+  if (!peer.confinement) return request;
+  const { applications } = peer.share;
+  applications?.called(peer.confinement.writable);
+  checkConfined(peer.confinement, path, request, applications?.refused);
   return request;
 }
 

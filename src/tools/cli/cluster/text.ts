@@ -5,7 +5,7 @@ import type { Health, NodeHealth } from '../../../store/contract/index.js';
 import { escapedLine } from '../text/escapes.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 import type { Terminal } from '../text/terminal.js';
-import { countText } from '../text/units-text.js';
+import { bytesText, countText } from '../text/units-text.js';
 
 export function clusterText(health: Health, terminal: Terminal): string {
   const { causes, findings, caveats, nodes } = health;
@@ -16,7 +16,8 @@ export function clusterText(health: Health, terminal: Terminal): string {
     .map((finding): Pair => ['finding', finding]);
   const notes = [...reasons, ...further, ...caveats.map((caveat): Pair => ['caveat', caveat])];
   const pairs = renderPairs([...activityPairs(health), ...notes], terminal.columns);
-  return [headline(health, terminal), '', nodeTable(health), shardTable(health), pairs]
+  const tables = [nodeTable(health), shardTable(health), ...applicationTable(health)];
+  return [headline(health, terminal), '', ...tables, pairs]
     .join('\n')
     .trimEnd();
 }
@@ -28,6 +29,13 @@ export function headline({ verdict, sentence }: Health, { style }: Terminal): st
 
 export function activityPairs({ activities }: Health): Pair[] {
   return activities.map(({ kind, sentence }) => [kind, sentence]);
+}
+
+function applicationTable({ applications = [] }: Health): string[] {
+  const rows = applications.map(({ sublevel, bytes, calls, isRefused }) => {
+    return [sublevel, bytesText(bytes), countText(calls), isRefused ? 'refused' : 'ok'];
+  });
+  return rows.length === 0 ? [] : [renderTable(['Sublevel', '>On disks', '>Calls', 'Puts'], rows)];
 }
 
 function nodeTable({ nodes }: Health): string {

@@ -3,7 +3,7 @@ import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ThemisEvent } from '../../../../runtime/events/index.js';
 import type { CapacityReport, SloReport, UsageHistory } from '../../../../runtime/slo/index.js';
-import type { Health, NodeHealth } from '../../../../store/contract/index.js';
+import type { ApplicationHealth, Health, NodeHealth } from '../../../../store/contract/index.js';
 import { useView } from '../parts/api.js';
 import {
   activityPanel,
@@ -26,6 +26,7 @@ import {
   type Markup,
   meter,
   panel,
+  table,
 } from '../parts/elements.js';
 import { amount, byteSize, duration, moment, percent, shardName } from '../parts/format.js';
 import { Plot, type PlotProps, spans } from '../parts/plot.js';
@@ -86,6 +87,7 @@ export function OverviewView({ health }: ViewProps): VNode {
         : h(LongPlots, { seconds, events: events.value ?? [] }),
     ),
     isReplicated && panel('Nodes', [chipLegend(), link('nodes', 'Manage')], zones(health)),
+    health.applications && applicationPanel(health.applications),
     el(
       'div.columns',
       panel('Budget left', link('objectives', 'Objectives'), loaded(objectives, budgets)),
@@ -94,6 +96,16 @@ export function OverviewView({ health }: ViewProps): VNode {
     ),
     health.caveats.map((caveat) => el('p.notice.quiet', caveat)),
   );
+}
+
+function applicationPanel(applications: readonly ApplicationHealth[]): VNode {
+  const rows = table('Applications', applications, [
+    ['Sublevel', ({ sublevel }) => sublevel, 'wide'],
+    ['On disks', ({ bytes }) => byteSize(bytes), 'number'],
+    ['Calls', ({ calls }) => amount(calls), 'number'],
+    ['Puts', ({ isRefused }) => (isRefused ? 'refused' : 'ok')],
+  ]);
+  return panel('Applications', [], rows);
 }
 
 /** Null if a node that answers has not measured its folder. */
