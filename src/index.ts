@@ -177,9 +177,9 @@ export type {
 } from './store/backup/index.js';
 export type {
   Activity,
+  ApplicationHealth,
   ArchiveStatus,
   AuditProgress,
-  ApplicationHealth,
   CriticalZone,
   DeviceStatus,
   GroupHealth,

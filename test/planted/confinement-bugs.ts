@@ -20,7 +20,7 @@ export const confinementBugs: readonly PlantedBug[] = [
     find: `await call.reserve(bytesOfAnswer(response));`,
     replace: ``,
     test: 'test/api/server/shared-resources.test.js',
-    expects: 'one put for many watches is encoded once, and sent within the memory of answers',
+    expects: 'a put for many watches is encoded once, and sent within the memory of answers',
   },
   {
     name: 'a node stores any reserved key of a client',

@@ -4,8 +4,8 @@
  */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { namingWrittenKey } from '../../storage/blob/index.js';
 import type { BlobDraft, ByteRange } from '../../storage/blob/index.js';
+import { namingWrittenKey } from '../../storage/blob/index.js';
 import { blobOf } from '../../storage/state/index.js';
 import type { ShardService, ValueChunks } from '../../store/contract/index.js';
 import {

@@ -41,7 +41,7 @@ export class CallAttempt {
       // Whole milliseconds: Node keeps a list of timers for each distinct delay.
       const delayMs = Math.ceil(this.deadline.leftMs);
       const late = (): void => {
-        const message = `${this.peer} did not answer in time. Check that it runs and can be reached, and retry.`;
+        const message = `${this.peer} did not answer in time; check that it runs, and retry.`;
         reject(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
         this.abort();
       };

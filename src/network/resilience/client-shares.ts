@@ -111,7 +111,10 @@ export class ClientShares {
       const calledMs = this.#caller === share ? this.#otherCalledMs : this.#calledMs;
       return this.#time.clock.monotonicMs() - calledMs < limits.contendedMs ? turn : undefined;
     };
-    const share = client === null ? { ...unlimitedShare, applications: this.applications, pace } : this.#limited(client, pace);
+    const share =
+      client === null
+        ? { ...unlimitedShare, applications: this.applications, pace }
+        : this.#limited(client, pace);
     return share;
   }
 

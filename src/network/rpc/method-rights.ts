@@ -81,7 +81,12 @@ export function authorizeConfined(confinement: Confinement, method: string): voi
 }
 
 /** Checks the targets of the decoded request, and throws as `checkTargets`. */
-export function checkConfined(confinement: Confinement, method: string, request: unknown, full?: readonly string[]): void {
+export function checkConfined(
+  confinement: Confinement,
+  method: string,
+  request: unknown,
+  full?: readonly string[],
+): void {
   const [row, rule] = methodRows.get(method) ?? [];
   if (row === undefined || typeof rule !== 'function') return;
   checkTargets(confinement, rolesIn(row.right), rule(request as never), full);

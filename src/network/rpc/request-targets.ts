@@ -13,7 +13,9 @@ type KeyedRequest = { readonly key: Uint8Array };
 
 export const ofKey = ({ key }: KeyedRequest): CallTarget[] => [{ kind: 'key', key }];
 
-export const ofDeleted = ({ key }: KeyedRequest): CallTarget[] => [{ kind: 'key', key, use: 'delete' }];
+export const ofDeleted = ({ key }: KeyedRequest): CallTarget[] => [
+  { kind: 'key', key, use: 'delete' },
+];
 
 export function ofKeys({ keys }: { readonly keys: readonly Uint8Array[] }): CallTarget[] {
   return keys.flatMap((key) => ofKey({ key }));
@@ -32,7 +34,9 @@ export function ofBatch({ operations }: Pick<BatchRequest, 'operations'>): CallT
   return operations.flatMap(({ operation }) => {
     // The handler refuses an empty operation.
     if (operation === undefined) return [];
-    return operation.$case === 'delete' ? ofDeleted({ key: operation.value }) : ofKey(operation.value);
+    return operation.$case === 'delete'
+      ? ofDeleted({ key: operation.value })
+      : ofKey(operation.value);
   });
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a client may write under reserved keys, whatever its roles. Nodes read these records without
+ * The reserved keys that a client may write, whatever its roles. Nodes read these records without
  * a check, so one wrong record could stop a shard. A key without a row belongs to the nodes.
  */
 import { isLeaseKey, leaseRecordKeys } from '../../protocols/leases/index.js';
@@ -21,7 +21,7 @@ import { restoreKey } from '../../store/contract/index.js';
 import type { CallTarget } from './calls/arguments.js';
 import { type SessionMethod, targetsOf } from './calls/table.js';
 
-interface ClientRecord {
+interface ReservedRecord {
   readonly has: (key: Uint8Array) => boolean;
   readonly mayPut: (value: Uint8Array) => boolean;
   readonly mayDelete: boolean;
@@ -34,7 +34,7 @@ const below = (prefix: Uint8Array) => (key: Uint8Array) => {
 const local = (name: string) => Buffer.concat([localKeysStart, Buffer.from(name)]);
 const anything = () => true;
 
-function json(isValid: (record: Record<string, unknown>) => boolean): ClientRecord['mayPut'] {
+function json(isValid: (record: Record<string, unknown>) => boolean): ReservedRecord['mayPut'] {
   return (value) => {
     try {
       const record = JSON.parse(bufferOf(value).toString());
@@ -54,7 +54,7 @@ const isLineage = json(({ stores }) => Array.isArray(stores));
 const isHistory = json(({ points, branch }) => Array.isArray(points) || typeof branch === 'string');
 
 /** The first row that has a key applies. */
-const clientRecords: readonly ClientRecord[] = [
+const clientRecords: readonly ReservedRecord[] = [
   // A stored receipt would be taken for the record of a transaction.
   { has: isReceipt, mayPut: () => false, mayDelete: true },
   { has: below(sagaKeysStart), mayPut: anything, mayDelete: true },

@@ -113,7 +113,8 @@ export class ConfinedCalls {
         await this.#owners.record(this.#sessionClaim(shard, opened.session));
         return opened;
       },
-      report: () => run(methods.report).then((all) => confinedReport(all, this.#confinement.writable)),
+      report: () =>
+        run(methods.report).then((all) => confinedReport(all, this.#confinement.writable)),
     } satisfies Required<Pick<CallHandlers, Exclude<CustomName, ValueName>>>);
     const served: Record<number, Handler> = {};
     for (const [number, handler] of Object.entries(plain)) {
@@ -153,7 +154,9 @@ export class ConfinedCalls {
       stage: async (chunks, begun) => {
         // The key comes later. A client with other sublevels is refused at its write.
         const [first] = confinement.writable;
-        const isFull = confinement.writable.every((one) => this.#applications?.refused.includes(one));
+        const isFull = confinement.writable.every((one) =>
+          this.#applications?.refused.includes(one),
+        );
         if (first !== undefined && isFull) throw sublevelFull(first);
         if (begun !== undefined) {
           await requireOwn(begun);

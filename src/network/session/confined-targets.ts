@@ -9,7 +9,12 @@
  */
 import { fenceKeyOf, leaseNameOf, recordKeyOf } from '../../protocols/leases/index.js';
 import { nameOf, receiptKey, transactionOf } from '../../protocols/transaction/index.js';
-import { compareBytes, type KeyRange, printableText, ThemisError } from '../../runtime/base/index.js';
+import {
+  compareBytes,
+  type KeyRange,
+  printableText,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { isReserved, isVersionFloor } from '../../storage/state/index.js';
 import { restoreKey } from '../../store/contract/index.js';
 import { type Confinement, lackingText, type Role, sublevelBounds } from '../security/index.js';

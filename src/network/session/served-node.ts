@@ -136,7 +136,12 @@ export class ServedNode {
     const share = () => admission.share;
     const confined =
       guard.confined &&
-      new ConfinedCalls(guard.confined, must(this.#deps.owners, 'a node has them'), coordinator, shares?.applications);
+      new ConfinedCalls(
+        guard.confined,
+        must(this.#deps.owners, 'a node has them'),
+        coordinator,
+        shares?.applications,
+      );
     const calls = new ServedCalls({
       maySend: confined && ((entry) => confined.maySend(entry)),
       shardOf: (group) => this.#replicaOf(group),

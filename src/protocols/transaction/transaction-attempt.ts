@@ -104,7 +104,10 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return value;
   }
 
-  protected async readMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
+  protected async readMany(
+    keys: readonly Uint8Array[],
+    keysOnly = false,
+  ): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
     const values = names.map((name) => this.writes.get(name));

@@ -114,7 +114,10 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
     return this.withWritten(this.#readSets.values(), this.#shards);
   }
 
-  protected async readMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
+  protected async readMany(
+    keys: readonly Uint8Array[],
+    keysOnly = false,
+  ): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
     const own = names.map((name) => this.writes.get(name));

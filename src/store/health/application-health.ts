@@ -24,6 +24,7 @@ export function judgeApplications(cluster: ClusterReport): ApplicationHealth[] {
 export function applicationFindings(applications: readonly ApplicationHealth[]): string[] {
   return applications.flatMap(({ sublevel, isRefused }) => {
     if (!isRefused) return [];
-    return `The disks run short, so puts into the sublevel ${sublevel} are refused. Delete entries there, or add space.`;
+    const advice = 'Delete entries there, or add space.';
+    return `The disks run short, so puts into the sublevel ${sublevel} are refused. ${advice}`;
   });
 }

@@ -24,7 +24,7 @@ export function findingSentence(one: ReportedFinding): string {
 
 export function stuckCommitsText(groups: readonly number[]): string {
   return (
-    `A commit in ${groupsName(groups)} has been unfinished for over ${limits.stuckCommitMs / 1000} s, ` +
-    'and may lock its keys: see themis transaction list.'
+    `A commit in ${groupsName(groups)} has been unfinished for over ` +
+    `${limits.stuckCommitMs / 1000} s, and may lock its keys: see themis transaction list.`
   );
 }

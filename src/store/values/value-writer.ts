@@ -16,7 +16,11 @@ import {
   must,
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type BlobDraft, type BlobWriteStream, namingWrittenKey } from '../../storage/blob/index.js';
+import {
+  type BlobDraft,
+  type BlobWriteStream,
+  namingWrittenKey,
+} from '../../storage/blob/index.js';
 import { isVersionFloor } from '../../storage/state/index.js';
 import { type FencedStore, RestoreFences } from '../contract/index.js';
 import {
@@ -191,8 +195,8 @@ export class ValueWriter {
       const staging = operations.map((one) => {
         return one.type === 'put' && this.#isLarge(one)
           ? blobs.write(one.key, one.value, false).catch((error: unknown) => {
- throw namingWrittenKey(one.key, error);
-})
+              throw namingWrittenKey(one.key, error);
+            })
           : null;
       });
       const own = operations.map((one, at) => {

@@ -340,7 +340,7 @@ for (const [name, row] of Object.entries(uses) as [keyof typeof uses, Use][]) {
   });
 }
 
-test('one put for many watches is encoded once, and sent within the memory of answers', async () => {
+test('a put for many watches is encoded once, and sent within the memory of answers', async () => {
   const amount = 101 * KiB;
   await withNode('answers', amount, async ({ connect }) => {
     const [heavy, light] = [await connect('heavy'), await connect('light')];

@@ -32,7 +32,10 @@ test('the largest sublevel takes no puts while a majority is short, and others g
     eventually(async () => {
       for (const node of cluster.nodes) {
         const [first, second] = (await node.health()).applications ?? [];
-        assert.equal([first?.sublevel, first?.isRefused, second?.isRefused], ['blog', wanted, false]);
+        assert.equal(
+          [first?.sublevel, first?.isRefused, second?.isRefused],
+          ['blog', wanted, false],
+        );
         assert.ok(first !== undefined && first.bytes >= 6 * MiB && first.bytes < 7 * MiB);
       }
     });
@@ -65,7 +68,7 @@ test('the largest sublevel takes no puts while a majority is short, and others g
     applications.map(({ sublevel, calls }) => [sublevel, calls > 0]),
     [['blog', true]],
   );
-  const metrics = await must(cluster.nodes[0], 'it runs').metricsText();
+  const metrics = await must(cluster.nodes[0], 'it runs').metrics();
   assert.match(metrics, /^themis_application_bytes\{sublevel="blog"\} 2\d{6}$/m);
 
   await blog.del('large');

@@ -140,13 +140,12 @@ test('errors and reports about damage quote no key', () => {
     ['THEMIS_RANGE_DAMAGED', false, undefined],
   );
   const problems = [{ kind: 'sentence', text: 'secret' }] as const;
-  const report = confinedReport({
-    kernel: '',
-    groups: [],
-    findings: ['secret'],
-    problems,
-    notStoring: 'secret',
-  });
+  // `notStoring` is one of three fixed phrases.
+  const notStoring = 'its drive is full';
+  const applications = [{ sublevel: 'secret', bytes: 1, calls: 1, isCrowding: false }];
+  const whole = { kernel: '', groups: [], findings: ['secret'], problems, applications };
+  const report = confinedReport({ ...whole, notStoring }, ['shop']);
+  assert.is(report.notStoring, notStoring);
   assert.not.match(JSON.stringify(report), 'secret');
   assert.is(report.findings.length, 1);
 });

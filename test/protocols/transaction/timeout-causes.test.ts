@@ -11,7 +11,10 @@ const never = () => new Promise<never>(() => undefined);
 const [free, locked] = [Buffer.from('free'), Buffer.from('locked')];
 
 /** Only a read of `free` alone is answered. */
-class LockedAttempt extends AttemptShell {
+class LockedAttempt extends AttemptShell implements RunningAttempt {
+  readonly unlocked = null;
+  readonly readAtMs = 0;
+  touched = () => new Map();
   protected readVersion = never;
   commit = never;
 
@@ -20,8 +23,7 @@ class LockedAttempt extends AttemptShell {
   }
 
   iterate(range: { gte?: Uint8Array }) {
-    const open = () => ({ nextv: never, seek: () => undefined, close: async () => undefined });
-    return this.cursorOver(range, { open, track: () => undefined, check: never });
+    return this.cursorOver(range, { open: never, track: () => undefined, check: never });
   }
 }
 
@@ -43,7 +45,7 @@ for (const [name, [run, cause]] of Object.entries(cases)) {
     const attempt = new LockedAttempt();
     const ended = new Promise((resolve) => {
       const callbacks = new RunningCallbacks({ ...nodeTimers(), after });
-      callbacks.run(attempt as unknown as RunningAttempt, () => run(attempt), 1, resolve, resolve);
+      callbacks.run(attempt, () => run(attempt), 1, resolve, resolve);
     });
     setImmediate(await due.promise);
     assert.match(messageOf(await ended), cause);

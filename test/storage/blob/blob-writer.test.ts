@@ -98,11 +98,14 @@ test('devices that never answer are reported, and the write ends with a deadline
   const { store, devices, clock } = fixture();
   devices.stall(0);
   devices.stall(1);
-  const write = codeOfFailure(store.write(key, randomValue(small)));
+  const write = store.write(key, randomValue(small));
+  const [code, message] = [codeOfFailure(write), write.catch((error: Error) => error.message)];
   await settled();
   for (let at = 0; at < limits.blobWriteMs + limits.blobGraceMs; at += tickMs)
     clock.advance(tickMs);
-  assert.is(await write, 'THEMIS_DEADLINE_EXCEEDED');
+  assert.is(await code, 'THEMIS_DEADLINE_EXCEEDED');
+  const [first, second] = devices.devices.map(({ path }) => path);
+  assert.match(`${await message}`, `it waited for ${first}, ${second}.`);
   assert.equal(devices.faults.map(({ device }) => device).sort(), [0, 1]);
 });
 

@@ -140,7 +140,14 @@ export class NodeObserver {
     const { gossip, engine } = this.#node;
     const { count, losses } = engine?.largeValues.fragments ?? {};
     const crowding = this.#applications.report()?.map(({ isCrowding }) => isCrowding);
-    const disk = [crowding, engine?.logState, engine?.diskTrouble?.state, engine?.isDiskFull, count, losses];
+    const disk = [
+      crowding,
+      engine?.logState,
+      engine?.diskTrouble?.state,
+      engine?.isDiskFull,
+      count,
+      losses,
+    ];
     const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
     return [...disk, ...peers, ...this.#security(), ...this.#stuckCommits()].join();
   }
@@ -188,7 +195,9 @@ export class NodeObserver {
     const { archiver } = this.#node.environment;
     const archive = archiver ? await arenaText(archiver.metrics()) : '';
     const ofShards = await (engine?.metricsText() ?? this.#waitingText());
-    const ofNode = await scrapeText(scrapeOf(this.#arena, [zoneFamily(this.latest), ...this.#applications.families()]));
+    const ofNode = await scrapeText(
+      scrapeOf(this.#arena, [zoneFamily(this.latest), ...this.#applications.families()]),
+    );
     return ofShards + ofNode + archive;
   }
 

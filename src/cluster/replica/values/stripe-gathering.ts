@@ -109,7 +109,7 @@ class Gathering {
     return first.length + rest.length < count ? null : [...first, ...rest].slice(0, count);
   }
 
-  /** Resolves when a fetch has ended, or has become late. Without enough timely nodes it asks all. */
+  /** Resolves when a fetch has ended, or is late. Without enough timely nodes it asks all. */
   async #fetchMore(wanted: readonly number[]): Promise<void> {
     const { timers, late } = this.#deps;
     const isAvailable = (one: number) => this.#fetched.has(one) || this.#sourcesOf(one).length > 0;

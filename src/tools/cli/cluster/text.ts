@@ -17,9 +17,7 @@ export function clusterText(health: Health, terminal: Terminal): string {
   const notes = [...reasons, ...further, ...caveats.map((caveat): Pair => ['caveat', caveat])];
   const pairs = renderPairs([...activityPairs(health), ...notes], terminal.columns);
   const tables = [nodeTable(health), shardTable(health), ...applicationTable(health)];
-  return [headline(health, terminal), '', ...tables, pairs]
-    .join('\n')
-    .trimEnd();
+  return [headline(health, terminal), '', ...tables, pairs].join('\n').trimEnd();
 }
 
 export function headline({ verdict, sentence }: Health, { style }: Terminal): string {

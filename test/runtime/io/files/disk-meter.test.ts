@@ -47,7 +47,7 @@ for (const [name, eachMs, isLong, state] of [
 }
 
 const never = () => new Promise<never>(() => undefined);
-const iterate = () => ({ nextv: never, nextPacked: never });
+const iterate = () => ({ nextv: never, nextPacked: never, close: never });
 const reads: Record<string, (store: KeyValueStore) => unknown> = {
   get: (store) => store.get(Buffer.of()),
   getMany: (store) => store.getMany([]),
@@ -58,8 +58,9 @@ const reads: Record<string, (store: KeyValueStore) => unknown> = {
 for (const [name, read] of Object.entries(reads)) {
   test(`a hang of a state's ${name} is measured`, () => {
     const { meter, pass } = meterOf();
-    const hung = { get: never, getMany: never, iterate, snapshot: () => ({ iterate }) };
-    read(withTimedReads(hung as unknown as KeyValueStore, meter));
+    const hung: Partial<KeyValueStore> = { get: never, getMany: never, iterate };
+    hung.snapshot = () => ({ iterate, close: never });
+    read(withTimedReads(hung as KeyValueStore, meter));
     pass(limits.hungCallMs);
     assert.equal(meter.trouble, { state: 'hung', calls: 'reads of tables' });
   });
