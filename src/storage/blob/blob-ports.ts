@@ -10,14 +10,12 @@ export interface BlobDeviceView
 }
 
 export interface BlobDevices
-  extends Pick<DeviceSet, 'startGeneration' | 'append' | 'locate' | 'readPlace' | 'visit'>,
+  extends Pick<DeviceSet, 'startGeneration' | 'append' | 'canWithdraw' | 'locate' | 'readPlace' | 'visit'>,
     Pick<DeviceSet, 'forgetBlob' | 'forgetFragment' | 'reportFault' | 'reportReadFailure'> {
   readonly devices: readonly BlobDeviceView[];
 }
 
-export interface WriteDevices
-  extends Pick<BlobDevices, 'devices' | 'locate' | 'forgetBlob' | 'reportFault'> {
-  /** Whether an append leaves its memory alone once `isWanted` is false. */
-  readonly canWithdraw?: boolean;
-  append(...append: [...Parameters<DeviceSet['append']>, isWanted?: () => boolean]): void;
-}
+export type WriteDevices = Pick<
+  BlobDevices,
+  'devices' | 'append' | 'canWithdraw' | 'locate' | 'forgetBlob' | 'reportFault'
+>;

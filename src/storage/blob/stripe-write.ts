@@ -93,9 +93,10 @@ export class StripeWrite {
    * not slow. With `isUnwanted`, it withdraws all.
    */
   passSlow(isUnwanted: boolean): void {
-    if (this.#deps.devices.canWithdraw !== true) return;
-    for (const number of this.#devices.keys()) {
+    const { blob, stripe } = this.shape;
+    for (const [number, device] of this.#devices.entries()) {
       if (this.#isPending[number] !== true) continue;
+      if (!this.#deps.devices.canWithdraw(device, { blob, stripe, number })) continue;
       const isNeeded = this.#verdict === 'open' && !isUnwanted;
       const other = isNeeded ? this.#untried(0) : undefined;
       if (!isNeeded || other !== undefined) this.#moveOn(number, other);

@@ -28,6 +28,8 @@ export interface AppendJob {
   /** Header, data and zeros: whole blocks. */
   readonly bytes: number;
   readonly done: (error: ThemisError | null) => void;
+  /** May become false while the job is queued. It then ends in its turn, without a write. */
+  readonly isWanted?: (() => boolean) | undefined;
 }
 
 /** A step of a compaction. */
@@ -82,6 +84,13 @@ export class AppendQueue {
     assert(job.bytes <= this.#deps.book.volumeBytes - volumeDataOffset, 'a fragment fits a volume');
     this.#jobs.push(job);
     this.#pump ??= this.#run();
+  }
+
+  /** Whether a fragment of that stripe waits, so that no thread has its memory yet. */
+  isQueued({ blob, stripe }: FragmentName): boolean {
+    return this.#jobs.some((job) => {
+      return job.kind === 'append' && job.name.blob === blob && job.name.stripe === stripe;
+    });
   }
 
   /** Resumes a volume that has an index file; the index stays valid until the next write. */
@@ -139,7 +148,11 @@ export class AppendQueue {
     }
     assert(!volume.value.isSealed, 'a sealed volume is never written');
     if (first.kind === 'copy') await this.#copy(first, volume.value);
-    else await this.#append(volume.value);
+    else if (first.isWanted?.() !== false) await this.#append(volume.value);
+    else {
+      this.#jobs.shift();
+      first.done(null);
+    }
   }
 
   /** The current volume when it has room, or else a new one. */
@@ -204,7 +217,7 @@ export class AppendQueue {
       const fits = volume.end + bytes + job.bytes <= volume.fileBytes;
       const isSmall = bytes + job.bytes <= limits.groupBytesMax;
       const isSameMemory = group[0] === undefined || group[0].memory === job.memory;
-      if (!isFirst && !(fits && isSmall && isSameMemory)) break;
+      if (!isFirst && !(fits && isSmall && isSameMemory && job.isWanted?.() !== false)) break;
       group.push(job);
       bytes += job.bytes;
     }

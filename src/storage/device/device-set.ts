@@ -152,6 +152,7 @@ export class DeviceSet {
     offset: number,
     bytes: number,
     done: (error: ThemisError | null) => void,
+    isWanted?: () => boolean,
   ): void {
     const target = this.#register.get(device);
     if (target === undefined) {
@@ -170,7 +171,12 @@ export class DeviceSet {
       end?.();
       done(error);
     };
-    target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done: ended });
+    target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done: ended, isWanted });
+  }
+
+  /** Whether an append would leave its memory alone if its `isWanted` became false now. */
+  canWithdraw(device: number, name: FragmentName): boolean {
+    return this.#register.get(device)?.isQueued(name) === true;
   }
 
   /** The location of a fragment, preferring a working device; null when there is none. */

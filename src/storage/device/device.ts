@@ -267,6 +267,10 @@ export class Device {
     else queueMicrotask(() => append.done(refusal));
   }
 
+  isQueued(name: FragmentName): boolean {
+    return this.#queue.isQueued(name);
+  }
+
   /** Removes a fragment from this device. */
   forget(name: FragmentName, spot: FragmentSpot): boolean {
     if (this.#drop(name, spot) === null) return false;

@@ -67,6 +67,22 @@ test('a slow device is waited for during the grace time, then goes to repair', a
   assert.is(missing.length, 1);
 });
 
+test('values that fill the slab, or have many stripes, pass a device that hangs', async () => {
+  const { store, devices, clock } = fixture();
+  devices.stall(2);
+  const values = [5, 2, 2, 2, 2].map((stripes) => randomValue(stripes * limits.blobStripeBytes));
+  const writes = values.map((value) => watched(store.write(key, value)));
+  for (let tick = 0; tick < 12; tick++) {
+    await settled();
+    clock.advance(tickMs);
+  }
+  await settled();
+  for (const [at, { value: draft }] of writes.entries()) {
+    assert.ok(draft !== null, `value ${at} is stored`);
+    assert.ok((await store.read(draft.manifest)).equals(values[at] as Uint8Array));
+  }
+});
+
 test('what a slow device writes after the value failed is forgotten, too', async () => {
   const { store, devices } = fixture();
   devices.refuse(1);

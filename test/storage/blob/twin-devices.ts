@@ -33,6 +33,7 @@ export class TwinDevices implements BlobDevices {
   readonly faults: { device: number; error: unknown }[] = [];
   readonly readFailures: { device: number; code: string }[] = [];
   readonly #twins: Twin[];
+  readonly #inFlight = new Map<number, FragmentName>();
   readonly #index = new Map<number, Map<string, FragmentLocation>>();
   generations = 0;
   /** Appends that devices were asked for. */
@@ -67,13 +68,23 @@ export class TwinDevices implements BlobDevices {
     offset: number,
     bytes: number,
     done: Done,
+    isWanted = () => true,
   ): void {
     this.appends += 1;
     const twin = this.twin(device);
-    const answer = (): void =>
-      this.#answer(twin, name, memory.bytes.subarray(offset, offset + bytes), done);
+    const answer = (): void => {
+      if (!isWanted()) done(null);
+      else this.#answer(twin, name, memory.bytes.subarray(offset, offset + bytes), done);
+    };
+    if (twin.held.length === 0) this.#inFlight.set(device, name);
     if (twin.behaviour === 'stall') twin.held.push(answer);
     else queueMicrotask(answer);
+  }
+
+  /** A stalled device has its first append in flight, and the others in its queue. */
+  canWithdraw(device: number, { blob, stripe }: FragmentName): boolean {
+    const first = this.#inFlight.get(device);
+    return this.twin(device).held.length > 1 && (first?.blob !== blob || first.stripe !== stripe);
   }
 
   locate(blob: number, stripe: number, number: number): FragmentLocation | null {

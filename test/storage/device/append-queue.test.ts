@@ -192,4 +192,22 @@ test('the index of a volume goes before the volume is written again', async () =
   assert.is(one.queue.isIndexed, false);
 });
 
+test('a fragment that is withdrawn in the queue is not written', async () => {
+  const one = rig();
+  const gate = Promise.withResolvers<void>();
+  one.gate = gate.promise;
+  const job = (blob: number) => appendOf(blob, 4096, memoryOf, one.told);
+  one.queue.push(job(1));
+  while (!one.isWriting) await Promise.resolve();
+  for (const blob of [2, 3, 4]) one.queue.push({ ...job(blob), isWanted: () => blob !== 3 });
+  assert.equal(
+    [1, 3].map((blob) => one.queue.isQueued(job(blob).name)),
+    [false, true],
+  );
+  gate.resolve();
+  await one.queue.idle();
+  const indexed = one.events.flatMap((event) => /^indexed (\S+)/.exec(event)?.[1] ?? []);
+  assert.equal([indexed, one.told.size], [['1', '2', '4'], 4]);
+});
+
 test.run();

@@ -24,7 +24,8 @@ export function nodesAsDevices(
         isFull: false,
       }));
     },
-    canWithdraw: true,
+    // No thread reads the slot: a node copies the fragment first.
+    canWithdraw: () => true,
     append(device, name, memory, offset, bytes, done, isWanted) {
       const node = nodes().find((one) => one.node === device);
       const appended =

@@ -136,9 +136,9 @@ class Gathering {
 
   #lost(available: number): ThemisError {
     const message =
-      `Stripe ${this.#stripe} of a large value needs ${this.#manifest.data} of its fragments, and ` +
-      `nodes that answer have ${available} undamaged. Bring nodes back if any are away, or else ` +
-      'restore the value.';
+      `Stripe ${this.#stripe} of a large value needs ${this.#manifest.data} of its fragments, ` +
+      `and nodes that answer have ${available} undamaged. Bring nodes back if any are away, or ` +
+      'else restore the value.';
     return new ThemisError('THEMIS_BLOB_LOST', message);
   }
 
