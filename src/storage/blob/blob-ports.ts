@@ -10,7 +10,10 @@ export interface BlobDeviceView
 }
 
 export interface BlobDevices
-  extends Pick<DeviceSet, 'startGeneration' | 'append' | 'canWithdraw' | 'locate' | 'readPlace' | 'visit'>,
+  extends Pick<
+      DeviceSet,
+      'startGeneration' | 'append' | 'canWithdraw' | 'locate' | 'readPlace' | 'visit'
+    >,
     Pick<DeviceSet, 'forgetBlob' | 'forgetFragment' | 'reportFault' | 'reportReadFailure'> {
   readonly devices: readonly BlobDeviceView[];
 }

@@ -171,7 +171,15 @@ export class DeviceSet {
       end?.();
       done(error);
     };
-    target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done: ended, isWanted });
+    target.append({
+      kind: 'append',
+      name,
+      memory: memory.bytes,
+      offset,
+      bytes,
+      done: ended,
+      isWanted,
+    });
   }
 
   /** Whether an append would leave its memory alone if its `isWanted` became false now. */

@@ -28,7 +28,11 @@ function put(layout: string, blob: number, refusing: number | null = null): numb
   const ignore = () => undefined;
   new StripeWrite(
     { code: codeOf(layout), blob, stripe: 0, offset: 0 },
-    { devices: { append }, choice: new DeviceChoice({ devices }), slab: { bytes: Buffer.of() } },
+    {
+      devices: { append, canWithdraw: () => false },
+      choice: new DeviceChoice({ devices }),
+      slab: { bytes: Buffer.of() },
+    },
     { sufficient: ignore, insufficient: ignore, answered: ignore },
   ).place(100);
   return stored;

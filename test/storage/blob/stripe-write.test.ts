@@ -54,7 +54,7 @@ test('as many as there are data fragments are not enough', () => {
   const stripe = new StripeWrite(
     { code: durableCode({ data: 4, parity: 2 }), blob: 7, stripe: 0, offset: 0 },
     {
-      devices: { append },
+      devices: { canWithdraw: () => false, append },
       choice: new DeviceChoice(new TwinDevices(6)),
       slab: { bytes: new Uint8Array(0) },
     },
@@ -85,7 +85,11 @@ test('refusals that come at once, while the others are being asked, are no defec
   const code = durableCode({ data: 4, parity: 2 });
   const stripe = new StripeWrite(
     { code, blob: 7, stripe: 0, offset: 0 },
-    { devices: { append }, choice: new DeviceChoice(devices), slab: { bytes: new Uint8Array(0) } },
+    {
+      devices: { append, canWithdraw: () => false },
+      choice: new DeviceChoice(devices),
+      slab: { bytes: new Uint8Array(0) },
+    },
     {
       sufficient: () => events.push('sufficient'),
       insufficient: () => events.push('insufficient'),
