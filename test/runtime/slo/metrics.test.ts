@@ -24,7 +24,7 @@ const afterFaults = documented('reference/METRICS.md', 'Under load and after fau
 const gauges = documented('reference/OBJECTIVES.md', 'Gauges');
 const ofCommits = documented('reference/METRICS.md', 'Transactions over').filter(([name]) => {
   // These need a conflict, a lost coordinator, or a scrape during the commit.
-  return !/aborts|timeouts|conflicts|intents|active|blocked/.test(name);
+  return !/aborts|timeouts|conflicts|intents|active|blocked|oldest/.test(name);
 });
 const keys = Array.from({ length: 16 }, (_, n) => `key${'s'.repeat(n)}`);
 const small = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
