@@ -118,10 +118,9 @@ function judgeCluster(cluster: ClusterReport): Health {
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
   const size = `${plural(nodes.length, 'node')}, ${plural(used.filter(({ group }) => group > 0).length, 'shard')}`;
   const { problemsInSentenceMax: most } = limits;
-  const available = `All data is available; ${spare}.`;
   const wordings = {
     healthy: worded([], () => `Healthy: ${size}; ${spare}.`),
-    degraded: worded(causes, (text) => `${text} ${available}`, most),
+    degraded: worded(causes, (text) => `${text} All data is available; ${spare}.`, most),
     failed: worded(distinct(outages, lost, causes), (text) => text, most),
   };
   return {
