@@ -37,7 +37,7 @@ export interface CursorScan {
 export interface CountingIterator {
   readonly db: AnyLevel;
   readonly limit: number;
-  /** Includes `CursorReader.taken`. */
+  /** Includes `CursorReader.taken`, and no entry that failed to decode. */
   readonly count: number;
 }
 
@@ -76,6 +76,8 @@ export class CursorReader {
   readonly #valueDecoder: Decoder | null;
   /** Copies, since a cursor may seek later, when the caller has reused its buffer. */
   readonly #targetOf: (target: Uint8Array) => Uint8Array;
+  /** The rest of the limit. An entry that fails to decode counts, as in Level's sublevels. */
+  #wanted: number;
   #cache: StoredEntry[] = [];
   #at = 0;
   #first = true;
@@ -90,6 +92,7 @@ export class CursorReader {
     const kind = options.transaction === undefined ? 'iterator' : 'transaction';
     const sinceMs = options.snapshot?.sinceMs;
     this.#iterator = iterator;
+    this.#wanted = iterator.limit;
     this.#name = name;
     this.#options = options;
     this.#prefixBytes = scan.prefixBytes;
@@ -132,6 +135,7 @@ export class CursorReader {
     }
     if (item === undefined) return undefined;
     this.#at++;
+    this.#wanted--;
     this.taken++;
     return item;
   }
@@ -180,7 +184,9 @@ export class CursorReader {
     }
     const entry = this.#cache[this.#at++];
     if (entry === undefined) return undefined;
-    return this.#itemOf(isWhole(entry) ? entry : await this.#wholeEntry(entry));
+    const whole = isWhole(entry) ? entry : await this.#wholeEntry(entry);
+    this.#wanted--;
+    return this.#itemOf(whole);
   }
 
   nextv(size: number): Promise<EncodedItem[]> {
@@ -191,10 +197,9 @@ export class CursorReader {
 
   async all(): Promise<EncodedItem[]> {
     let all: EncodedItem[] = [];
-    for (let left = this.#wanted; left > 0;) {
-      const items = await this.#page(Math.min(left, prefetch));
+    while (this.#wanted > 0) {
+      const items = await this.#page(Math.min(this.#wanted, prefetch));
       if (items.length === 0) break;
-      left -= items.length;
       if (all.length === 0) all = items;
       else all.push(...items);
     }
@@ -218,11 +223,6 @@ export class CursorReader {
     const resource = { close: () => closed, [Symbol.asyncDispose]: () => closed };
     db.attachResource(resource);
     void closed.then(() => db.detachResource(resource));
-  }
-
-  get #wanted(): number {
-    const { limit, count } = this.#iterator;
-    return limit - count;
   }
 
   /** An expired iterator returns no prefetched entries. */
@@ -296,6 +296,7 @@ export class CursorReader {
       }
     }
     const whole = entries.every(isWhole) ? entries : await this.#wholeEntries(entries);
+    this.#wanted -= whole.length;
     return this.#name === 'iterator' ? whole : whole.map((entry) => this.#itemOf(entry));
   }
 

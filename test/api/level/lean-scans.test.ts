@@ -166,14 +166,27 @@ test('random programs have the same outcomes with and without the lean stage', a
         await Promise.all(gets);
       }
       assert.equal(outcomes[0], outcomes[1]);
-      // The two stages differ in whether an entry that cannot be decoded counts toward the limit.
-      const isUndecoded = JSON.stringify(outcomes[0]).includes('LEVEL_DECODE_ERROR');
-      if (isUndecoded && Number(range['limit']) > 0) break;
     }
     for (const scan of scans) await scan.close();
     assert.is((await db.info()).oldestSnapshot, null);
   });
   await fc.assert(property, { numRuns: 200, seed });
+});
+
+test('an entry that cannot be decoded counts toward the limit', async () => {
+  await using db = await open(temporaryFolder(), small);
+  const inner = db.sublevel('inner');
+  for (const level of [db, inner] as Themis[]) {
+    await level.batch(
+      ['1', '{', '3', '4'].map((value, at) => ({ type: 'put', key: `k${at}`, value })),
+    );
+    const create = () => level.values({ gte: 'k', limit: 3, valueEncoding: 'json' });
+    for (const scan of [create(), withoutLean(db, create)]) {
+      assert.is(await scan.next(), 1);
+      assert.is(await scan.next().catch(({ code }) => code), 'LEVEL_DECODE_ERROR');
+      assert.equal(await scan.all(), [3]);
+    }
+  }
 });
 
 test('a close waits for a scan that has its entries, and waits for the event loop', async () => {
