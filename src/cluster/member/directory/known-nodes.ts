@@ -88,6 +88,11 @@ export function nodesAt(nodes: readonly NodeRecord[], address: string): NodeReco
   return listed.filter((one) => rankOf(one) === best);
 }
 
+/** Whether the option `peers` names no other node. */
+export function hasNoPeers({ peers = [] }: NodeOptions, address: string): boolean {
+  return peers.every((peer) => peer === address);
+}
+
 /** How this node would bootstrap a cluster; null if its options make it join one. */
 export function foundingPlanOf(options: NodeOptions, address: string): FoundingPlan | null {
   const { peers = [], shards = null, replicas } = options;

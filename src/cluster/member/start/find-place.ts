@@ -20,7 +20,7 @@ import {
   withLastBoot,
 } from '../directory/handshake.js';
 import type { KnownJournals } from '../directory/known-journals.js';
-import { foundingPlanOf } from '../directory/known-nodes.js';
+import { foundingPlanOf, hasNoPeers } from '../directory/known-nodes.js';
 import type { NodeContext } from '../directory/node-context.js';
 import { recoveryAdvice, whyEndLost } from './leaderless.js';
 
@@ -57,8 +57,8 @@ export class PlaceFinder {
     this.#node = node;
     this.#deps = deps;
     this.#plan = foundingPlanOf(node.options, node.address);
-    const { peers = [], listen = '' } = node.options;
-    const isAlone = peers.every((peer) => peer === node.address) && !node.environment.owner;
+    const { listen = '' } = node.options;
+    const isAlone = hasNoPeers(node.options, node.address) && !node.environment.owner;
     const mayBeListed = isAlone && hostPortOf(listen)?.port !== 0;
     this.#foundsAtMs = node.environment.clock.monotonicMs() + (mayBeListed ? limits.claimMs : 0);
   }

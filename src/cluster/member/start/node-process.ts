@@ -44,6 +44,7 @@ import {
   addressesOf,
   addressOf,
   foundingPlanOf,
+  hasNoPeers,
   placedGroups,
   wantedMembers,
 } from '../directory/known-nodes.js';
@@ -456,8 +457,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     const { membership, led, journals = [] } = other;
     if (membership === null || this.#closing !== null) return;
     const isListed = addressesOf(membership).includes(this.#address);
-    const isAlone = (this.options.peers ?? []).every((peer) => peer === this.#address);
-    if (isListed && this.record.current === null && isAlone) {
+    if (isListed && this.record.current === null && hasNoPeers(this.options, this.#address)) {
       const what = `The folder is empty, and the cluster of ${other.address} lists ${this.#address}`;
       return this.fail(
         invalid(`${what}. Give peers (--peers) that name the others to replace that node.`),
