@@ -7,7 +7,7 @@
  *   a lease's key         the reserved key of the lease `prefix | name`, where its arbiter reads it
  */
 import { fenceKeyOf, isLeaseKey, leaseNameOf, recordKeyOf } from '../../protocols/leases/index.js';
-import { assert, copyBytes, type KeyRange } from '../../runtime/base/index.js';
+import { assert, copyBytes, type KeyRange, sublevelBounds } from '../../runtime/base/index.js';
 import {
   BlobReference,
   type EntryVisitor,
@@ -38,9 +38,10 @@ export class SublevelKeys {
   readonly #conditions = new WeakMap<QueryCondition, QueryCondition>();
 
   constructor(sublevel: string) {
-    this.prefix = `!${sublevel.replaceAll('/', '!!')}!`;
-    this.#bytes = Buffer.from(this.prefix);
-    this.#end = Buffer.from(`${this.prefix.slice(0, -1)}"`);
+    const { prefix, end } = sublevelBounds(sublevel);
+    this.prefix = prefix;
+    this.#bytes = Buffer.from(prefix);
+    this.#end = Buffer.from(end);
   }
 
   /** Always new bytes. Of the keys of a lease, transactions read only the fence. */

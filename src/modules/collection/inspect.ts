@@ -1,6 +1,6 @@
 /** Tells the command line what a key belongs to, also in the sublevel of an application. */
 import type { Themis } from '../../api/database/index.js';
-import { bufferOf, latin1, toTagged } from '../../runtime/base/index.js';
+import { bufferOf, latin1, sublevelBounds, toTagged } from '../../runtime/base/index.js';
 import { unlessRefused } from '../../runtime/io/index.js';
 import { parsedDefinition, type StoredDefinition } from './definition.js';
 import { asBuffers, definitionsPrefix, recordIn } from './layout.js';
@@ -37,7 +37,7 @@ export function placeOf(key: Uint8Array): KeyPlace {
 }
 
 export function prefixOfApplication(application: string): string {
-  return application === '' ? '' : `!${application.replaceAll('/', '!!')}!`;
+  return application === '' ? '' : sublevelBounds(application).prefix;
 }
 
 /** The collections of the store itself come first, and then those of its applications. */

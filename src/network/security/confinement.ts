@@ -5,7 +5,7 @@
  * sublevel, `!shop!!orders!`. Keys are compared as latin1 strings, which sort like their bytes.
  */
 import { createHash } from 'node:crypto';
-import { ThemisError } from '../../runtime/base/index.js';
+import { sublevelBounds, ThemisError } from '../../runtime/base/index.js';
 import { type CertificateIdentity, identityText, type Role, sublevelsText } from './identity.js';
 import { type Right, rolesIn } from './rights.js';
 
@@ -24,11 +24,6 @@ const ownerCharacters = 16;
 /** The advice of a refusal whose cause is a role, and not a sublevel. */
 export function lackingText(roles: readonly Role[]): string {
   return `It lacks the role ${roles.join(' and the role ')} there; use a certificate that has it`;
-}
-
-export function sublevelBounds(name: string): Pick<GrantedSublevel, 'prefix' | 'end'> {
-  const start = `!${name.replaceAll('/', '!!')}`;
-  return { prefix: `${start}!`, end: `${start}"` };
 }
 
 export class Confinement {

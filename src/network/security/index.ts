@@ -12,7 +12,7 @@ export { type AuditEntry, AuditLog } from './audit-log.js';
 export { Authorities, type Chain, endOf, isRoot } from './authorities.js';
 export { CertificateFolder } from './certificate-folder.js';
 export { defineCertificateGauges } from './certificate-gauges.js';
-export { Confinement, lackingText, sublevelBounds } from './confinement.js';
+export { Confinement, lackingText } from './confinement.js';
 export {
   type CertificateIdentity,
   identityIn,

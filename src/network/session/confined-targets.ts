@@ -13,11 +13,12 @@ import {
   compareBytes,
   type KeyRange,
   printableText,
+  sublevelBounds,
   ThemisError,
 } from '../../runtime/base/index.js';
 import { isReserved, isVersionFloor } from '../../storage/state/index.js';
 import { restoreKey } from '../../store/contract/index.js';
-import { type Confinement, lackingText, type Role, sublevelBounds } from '../security/index.js';
+import { type Confinement, lackingText, type Role } from '../security/index.js';
 import type { CallTarget } from './calls/arguments.js';
 
 const read: readonly Role[] = ['read'];

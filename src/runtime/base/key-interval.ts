@@ -77,3 +77,9 @@ export function keyAbovePrefix(prefix: Uint8Array): Uint8Array | null {
   above[at] = (prefix[at] as number) + 1;
   return above;
 }
+
+/** The keys of a sublevel such as `shop/eu` begin with `prefix`, and sort below `end`. */
+export function sublevelBounds(path: string): { readonly prefix: string; readonly end: string } {
+  const start = `!${path.replaceAll('/', '!!')}`;
+  return { prefix: `${start}!`, end: `${start}"` };
+}

@@ -1,7 +1,6 @@
 /** Measures the space that each application takes at this node. */
 import type { Applications } from '../../../network/resilience/index.js';
-import { sublevelBounds } from '../../../network/security/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, sublevelBounds } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { familyOf, type MetricFamily } from '../../../runtime/telemetry/index.js';
 import type { ApplicationReport, Health } from '../../../store/contract/index.js';
