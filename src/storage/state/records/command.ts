@@ -19,7 +19,6 @@
  * 8 + 16 + 100 = 124 bytes; with the command's header 132.
  * The version of a command's writes is the index of its record.
  */
-import { viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { u32, writeU32 } from './state-record.js';
 import { expiresMsMax, expiryBytes, manifestBytesMin } from './stored-value.js';
 
@@ -41,15 +40,19 @@ export function writeCommandHeader(memory: Uint8Array, offset: number, operation
   return offset + commandHeaderBytes;
 }
 
-/** Writes one operation, padding included; returns where the next one goes. */
+/**
+ * Writes one operation, padding included; returns where the next one goes. The caller writes the
+ * `skippedBytes` that precede the value.
+ */
 export function writeOperation(
   memory: Uint8Array,
   offset: number,
   kind: number,
   key: Uint8Array,
   value: Uint8Array | null,
+  skippedBytes = 0,
 ): number {
-  const valueBytes = value === null ? 0 : value.length;
+  const valueBytes = skippedBytes + (value === null ? 0 : value.length);
   const keyAt = offset + operationHeaderBytes;
   const valueAt = keyAt + key.length;
   const end = valueAt + valueBytes;
@@ -57,7 +60,7 @@ export function writeOperation(
   writeU32(memory, offset, kind | (key.length << 8));
   writeU32(memory, offset + 4, valueBytes);
   copyInto(memory, keyAt, key);
-  if (value !== null) copyInto(memory, valueAt, value);
+  if (value !== null) copyInto(memory, valueAt + skippedBytes, value);
   for (let i = end; i < next; i++) memory[i] = 0;
   return next;
 }
@@ -71,10 +74,10 @@ export function writeExpiringOperation(
   value: Uint8Array | null,
   expiresMs: number,
 ): number {
-  const timed = new Uint8Array(expiryBytes + (value?.length ?? 0));
-  writeU64(viewOf(timed), 0, expiresMs);
-  if (value !== null) timed.set(value, expiryBytes);
-  return writeOperation(memory, offset, kind | expiryFlag, key, timed);
+  const expiryAt = offset + operationHeaderBytes + key.length;
+  writeU32(memory, expiryAt, expiresMs >>> 0);
+  writeU32(memory, expiryAt + 4, Math.floor(expiresMs / 2 ** 32));
+  return writeOperation(memory, offset, kind | expiryFlag, key, value, expiryBytes);
 }
 
 export function commandOperations(memory: Uint8Array, offset: number): number {
