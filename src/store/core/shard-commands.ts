@@ -147,8 +147,10 @@ class CommandAttempt {
     shard.raiseHorizon(proposedVersion);
     const committed = shard.whenReadCommitted(readNames(this.#steps), proposedVersion);
     this.#leaveTurn();
-    await Promise.all([committed, shard.confirm(), shard.readTurn]);
+    await Promise.all([committed, shard.confirm()]);
     if (this.#host.shardNow().ballot !== ballot) throw writeConflict();
+    // One commit may release thousands of refusals.
+    await shard.admitRefusal();
     return outcome;
   }
 

@@ -223,7 +223,7 @@ export class StoreShard implements TransactionShard {
     return value;
   }
 
-  /** `getNear` for a command. It ignores locks, and the budget of reads: see `readTurn`. */
+  /** `getNear` for a command. It ignores locks, and the budget of reads: see `admitRefusal`. */
   getForWrite(key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far {
     const { reader, log, metrics } = this.#deps;
     const value = reader.getForWrite(key, log.proposedIndex, hasExpired);
@@ -232,9 +232,9 @@ export class StoreShard implements TransactionShard {
     return value;
   }
 
-  /** A command that writes nothing awaits this, so that a loop of them lets the event loop turn. */
-  get readTurn(): Promise<void> | null {
-    return this.#deps.reader.turn;
+  /** A command that writes nothing awaits this, so that many of them let the event loop turn. */
+  admitRefusal(): Promise<void> | null {
+    return this.#deps.reader.admitRefusal();
   }
 
   get wallMs(): number {
