@@ -52,6 +52,11 @@ export const explanations: Topic = {
       () => db.put(a, 'v', { ifAbsent: true }),
       () => db.batch([{ type: 'del', key: a, ifAbsent: true }]),
       () => db.update(a, () => 'v', { ifAbsent: true }),
+      () => db.commit([{ type: 'check', key: a, ifAbsent: true }]),
+      () =>
+        db.commit([{ type: 'check', key: a, ifAbsent: true }], {
+          signal: new AbortController().signal,
+        }),
       () => db.get(a, { valueEncoding: 'json' }),
     ];
     for (const call of calls) {

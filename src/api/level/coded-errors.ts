@@ -17,11 +17,13 @@ const ownStacks = new WeakMap<object, string>();
 /**
  * Appends the functions that await the call. An error from a thread, a socket or a queue lacks
  * them, while V8 finds them from the handler of a rejection. The application's errors pass as is.
- * So do refusals for overload: a stack trace costs more than the call that was shed.
+ * So do refusals for overload: a stack trace costs more than the call that was shed. The refusal of
+ * a commit is created in such a handler, so it has those functions already.
  */
 export function throwWithCaller(error: unknown): never {
   const code = codeOf(error) ?? '';
-  if (code === 'THEMIS_OVERLOADED' || !/^(?:THEMIS|LEVEL)_/.test(code)) throw error;
+  const isComplete = code === 'THEMIS_OVERLOADED' || code === 'THEMIS_COMMIT_REFUSED';
+  if (isComplete || !/^(?:THEMIS|LEVEL)_/.test(code)) throw error;
   const failure = error as Error;
   const own = ownStacks.get(failure) ?? String(failure.stack);
   ownStacks.set(failure, own);
