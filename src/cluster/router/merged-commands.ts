@@ -130,8 +130,9 @@ export class MergedCommands {
       },
     };
     const commands = group.map(({ command }) => command);
+    const [wallMs, expected] = [() => clock.wallMs(), group.map(({ steps }) => steps)];
     try {
-      const outcomes = await transactCommands(watched, commands, () => clock.wallMs());
+      const outcomes = await transactCommands(watched, commands, { wallMs, expected });
       for (const [at, { result }] of group.entries()) {
         result.resolve(must(outcomes[at], 'each command has an outcome'));
       }

@@ -14,6 +14,8 @@ import {
   type CommandOutcome,
   decideSteps,
   isAddition,
+  readsKey,
+  type Step,
   type StepReader,
   type StoredKey,
   someVersion,
@@ -22,6 +24,14 @@ import {
 export interface DecidedCommands {
   readonly outcomes: readonly CommandOutcome[];
   readonly operations: readonly TransactionOperation[];
+}
+
+/** Commands of several callers in one transaction. */
+export interface CommandGroup {
+  /** A value that has expired by this time when its command writes it is absent for the next. */
+  readonly wallMs: () => number;
+  /** The steps of earlier plans. Their keys are read first, which saves a pass over the plans. */
+  readonly expected: readonly (readonly Step[])[];
 }
 
 /** Versions that are read at once. More would delay the leader's heartbeats. */
@@ -37,11 +47,11 @@ export async function transactCommand(
   return must(outcome, 'a command has an outcome');
 }
 
-/** Commits the commands together. Only a single one may want its version. See `decideCommands`. */
+/** Commits the commands together. Only a single one may want its version. */
 export async function transactCommands(
   transactions: Transactions,
   commands: readonly StoreCommand[],
-  wallMs?: () => number,
+  group?: CommandGroup,
 ): Promise<readonly CommandOutcome[]> {
   const plans = commands.map(({ plan }) => plan);
   let operations: readonly TransactionOperation[] = [];
@@ -50,7 +60,7 @@ export async function transactCommands(
     version = proposed;
   };
   const run = async (attempt: Attempt) => {
-    const decided = await decideCommands(attempt, plans, wallMs);
+    const decided = await decideCommands(attempt, plans, group);
     operations = decided.operations;
     return decided.outcomes;
   };
@@ -68,21 +78,19 @@ export async function transactCommands(
   return outcomes.map((one) => (one.kind === 'written' && version > 0 ? { ...one, version } : one));
 }
 
-/**
- * Writes nothing itself. A value that has expired by `wallMs` when its command writes it is absent
- * for the next command.
- */
+/** Writes nothing itself. */
 export async function decideCommands(
   attempt: Attempt,
   plans: readonly CommandPlan[],
-  wallMs: () => number = () => 0,
+  group?: CommandGroup,
 ): Promise<DecidedCommands> {
   const reads = new AttemptKeys(attempt, plans.length > 1);
+  for (const steps of group?.expected ?? []) reads.expect(steps);
   for (;;) {
-    const pass = new CommandPass(reads, wallMs());
+    if (!reads.areComplete) await reads.fetch();
+    const pass = new CommandPass(reads, group?.wallMs() ?? 0);
     const outcomes = plans.map((plan) => pass.decide(plan));
     if (reads.areComplete) return { outcomes, operations: pass.operations };
-    await reads.fetch();
   }
 }
 
@@ -106,7 +114,8 @@ class CommandPass implements StepReader {
   decide(plan: CommandPlan): CommandOutcome {
     const steps = plan(this.#get);
     const { outcome, operations } = decideSteps(steps, this);
-    const counters = new Set(steps.filter(isAddition).map(({ key }) => key));
+    const counters = new Set<Uint8Array>();
+    for (const step of steps) if (isAddition(step)) counters.add(step.key);
     for (const operation of operations) {
       const name = nameOf(operation.key);
       const isCounter = counters.has(operation.key);
@@ -125,8 +134,7 @@ class CommandPass implements StepReader {
     const name = nameOf(key);
     const written = this.#written.get(name);
     if (written !== undefined) return written === absentKey ? 0 : someVersion;
-    const { versions, presence } = this.#reads;
-    return (expected === 0 ? presence : versions).get(name, key) ?? expected;
+    return this.#reads.forVersion(expected).get(name, key) ?? expected;
   }
 
   readonly #get: PlanGet = (key, usual) => {
@@ -197,6 +205,19 @@ class AttemptKeys {
   get areComplete(): boolean {
     const { values, versions, presence } = this;
     return values.missing.size + versions.missing.size + presence.missing.size === 0;
+  }
+
+  forVersion(expected: number): KeyReads<number> {
+    return expected === 0 ? this.presence : this.versions;
+  }
+
+  /** Adds the keys that these steps read to the next `fetch`. */
+  expect(steps: readonly Step[]): void {
+    for (const step of steps) {
+      if (!readsKey(step)) continue;
+      const reads = step.type === 'check' ? this.forVersion(step.version) : this.values;
+      reads.get(nameOf(step.key), step.key);
+    }
   }
 
   fetch(): Promise<unknown> {
