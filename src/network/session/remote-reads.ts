@@ -1,7 +1,7 @@
 /** Reads and watches of one shard over one connection; group 0 is a whole store. */
 
 import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { retainable } from '../../runtime/codec/index.js';
+import { type BodyReader, retainable } from '../../runtime/codec/index.js';
 import type { KeyTotals, ReadPoint, StoreSpace, ValueStat } from '../../store/contract/index.js';
 import type { ChangeFeed, ChangeFollower } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
@@ -28,12 +28,16 @@ export class RemoteReads {
     this.space = remoteSpace(caller, group);
   }
 
-  async get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined> {
-    const body = this.caller.begin(methods.get.number);
-    body.varint(this.#group);
-    point.write(body, at);
-    body.rest(key);
-    return this.caller.read((answer) => (answer === null ? undefined : retainable(answer.rest())));
+  get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined> {
+    try {
+      const body = this.caller.begin(methods.get.number);
+      body.varint(this.#group);
+      point.write(body, at);
+      body.rest(key);
+      return this.caller.read(valueIn);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async getMany(
@@ -72,6 +76,10 @@ export class RemoteReads {
       follow: () => remoteFollower(caller, group, range),
     };
   }
+}
+
+function valueIn(answer: BodyReader | null): Buffer | undefined {
+  return answer === null ? undefined : retainable(answer.rest());
 }
 
 export function noSyncReads(): never {
