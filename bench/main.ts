@@ -181,6 +181,8 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       folder,
       withPeers: !plan.peers.includes('none'),
       inFlight: plan.writers ?? [64],
+      // V8 compiles a function after a number of calls, in each process.
+      warmupEvents: plan.quick ? 0 : 30_000,
     }),
 
   blob: ({ plan, folder }) =>

@@ -20,7 +20,7 @@ const sections = {
   transfers: [{ ...embedded, workloads: ['transfers'] }],
   writes: [{ ...embedded, workloads: ['writes'] }],
   metering: [
-    { suite: 'metering', workloads: ['plain', 'shared', 'nodes'], warmupMs: 3_000, windows: 2 },
+    { suite: 'metering', workloads: ['plain', 'shared', 'nodes'], warmupMs: 1_000, windows: 2 },
   ],
   ycsb: [{ ...embedded, workloads: ['ycsb'], windows: 0.75 }],
   size1: [{ ...size, records: 1_000_000, overwrites: 2 }],

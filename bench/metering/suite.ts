@@ -24,9 +24,11 @@ export interface MeteringSuiteOptions extends SuiteOptions, Timing {
   readonly withPeers: boolean;
   /** Over all workers. */
   readonly inFlight: readonly number[];
+  /** The warm-up repeats until the workers have recorded so many events. */
+  readonly warmupEvents: number;
 }
 
-interface MeteringRun extends Timing {
+interface MeteringRun extends Timing, Pick<MeteringSuiteOptions, 'warmupEvents'> {
   readonly workers: number;
   readonly inFlight: number;
 }
@@ -82,7 +84,7 @@ async function measureNodes(run: MeteringRun, folder: string): Promise<Sample> {
 
 /** Throws THEMIS_ASSERTION if the stored totals differ from the accepted events. */
 async function measure(
-  { workers, inFlight, seed, warmupMs, durationMs }: MeteringRun,
+  { workers, inFlight, seed, warmupMs, warmupEvents, durationMs }: MeteringRun,
   place: UsagePlace,
   servers: readonly number[] = [],
 ): Promise<Sample> {
@@ -102,7 +104,9 @@ async function measure(
     for (const [worker, one] of all.entries()) {
       await one.ask({ kind: 'open', place, seed, worker, workers });
     }
-    await load(warmupMs);
+    let events = 0;
+    do events += sumOf(await load(warmupMs), ({ sample }) => sample.operations);
+    while (events < warmupEvents);
     const loads = await load(durationMs);
     checkTotals(await must(all[0], 'a worker').ask<UsageTotals>({ kind: 'totals' }), loads);
     for (const one of all.toReversed()) await one.ask({ kind: 'close' }, true);
