@@ -74,18 +74,20 @@ export class OptionsCheck {
   check<T extends object>(given: T | undefined, isHooked = false): Partial<T> {
     if (given === undefined) return noOptions;
     if (!isOptions(given)) return this.#absent(given);
-    this.checkFields(given, isHooked);
-    if (this.#row.passesUnknown !== true) this.refuseUnknown(given);
+    const hasUnknown = this.checkFields(given, isHooked);
+    if (hasUnknown && this.#row.passesUnknown !== true) this.refuseUnknown(given);
     return given;
   }
 
-  /** `check` for an operation of a batch, whose shape the batch checks. */
-  checkFields(options: object, isHooked: boolean): void {
+  /** `check` for an operation of a batch, which checks its shape. True if a name is unknown. */
+  checkFields(options: object, isHooked: boolean): boolean {
+    let hasUnknown = false;
     if (typeof options === 'object' && options !== null) checkOwn(options, this.#narrowing);
     for (const name in options) {
       const rule = this.#ruleOf(name);
+      hasUnknown ||= rule.kind === 'unknown';
       if (rule.kind === 'free' || rule.kind === 'unknown') continue;
-      const value: unknown = Reflect.get(options, name);
+      const value = (options as Record<string, unknown>)[name];
       if (rule.kind === 'guard') checkGuard(options, name);
       else if (rule.kind === 'miss') this.#checkMiss(options, name, rule, isHooked);
       else if (rule.kind === 'refused' && (isGuard(name) || (value ?? false) !== false)) {
@@ -94,6 +96,7 @@ export class OptionsCheck {
         throw invalid(`${name} is ${shown(value)}; give ${rule.rule.wanted}.`);
       }
     }
+    return hasUnknown;
   }
 
   /** Throws THEMIS_CONFIG_INVALID for a name that is no option of the call. */
@@ -158,7 +161,7 @@ function isGuard(name: string): boolean {
 
 /** Throws THEMIS_CONFIG_INVALID if this property of the options is a guard without a value. */
 export function checkGuard(options: object, name: string): void {
-  if (!isGuard(name) || Reflect.get(options, name) !== undefined) return;
+  if (!isGuard(name) || (options as Record<string, unknown>)[name] !== undefined) return;
   if (name !== 'ifVersion') {
     throw invalid(
       `${name} is undefined; give the result of db.${name}(), or leave the option out.`,

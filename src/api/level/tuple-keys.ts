@@ -113,11 +113,11 @@ function writeElement(at: number, element: unknown, nulls: NullOrder | undefined
   const number = isDate ? element.getTime() : element;
   if (typeof number !== 'number' || Number.isNaN(number)) throw noElement(element);
   // Adding 0 makes -0 the same key as 0.
-  double.writeDoubleBE(number + 0);
+  doubleView.setFloat64(0, number + 0);
   flipDouble(number < 0);
   scratch[at] = isDate ? codes.date : codes.double;
-  copyBytes(scratch, at + 1, double, 0, double.length);
-  return at + 1 + double.length;
+  copyBytes(scratch, at + 1, double, 0, doubleBytes);
+  return at + 1 + doubleBytes;
 }
 
 function noElement(element: unknown): Error {

@@ -11,7 +11,6 @@ import { bufferOf, isBytes, ThemisError } from '../../runtime/base/index.js';
 /** Also ends a cycle. */
 const depthMax = 64;
 const byteOrderMark = '\ufeff';
-const halfPair = /\p{Surrogate}/u;
 
 const cbor = new Encoder({ useRecords: false, variableMapSize: true, tagUint8Array: false });
 
@@ -45,7 +44,7 @@ export const cborEncoding = {
  */
 function storable(value: unknown, path: PropertyKey[] = []): unknown {
   if (typeof value === 'string') {
-    if (halfPair.test(value)) throw unstorable(path, 'has half a surrogate pair');
+    if (!value.isWellFormed()) throw unstorable(path, 'has half a surrogate pair');
     return value.startsWith(byteOrderMark) ? new MarkedString(value) : value;
   }
   if (typeof value === 'function' || typeof value === 'symbol') throw noData(path, value);
@@ -79,7 +78,7 @@ function member(value: unknown, path: PropertyKey[], name: PropertyKey): unknown
 function fields(object: Readonly<Record<string, unknown>>, path: PropertyKey[]): object {
   const copy: Record<string, unknown> = {};
   for (const name of Object.keys(object)) {
-    if (name === '__proto__' || name.startsWith(byteOrderMark) || halfPair.test(name)) {
+    if (name === '__proto__' || name.startsWith(byteOrderMark) || !name.isWellFormed()) {
       throw unstorable(path, `has a field named ${JSON.stringify(name)}; use a Map for such names`);
     }
     copy[name] = member(object[name], path, name);

@@ -2,7 +2,7 @@
  * The arithmetic of `increment`, for commands and for `tx.increment`.
  * A counter is stored as decimal digits, as `String` and JSON write an integer.
  */
-import { bufferOf } from '../../runtime/base/index.js';
+import { utf8Bytes } from '../../runtime/base/index.js';
 
 export interface Increment {
   readonly key: Uint8Array;
@@ -29,8 +29,7 @@ export interface PlannedIncrement {
   };
 }
 
-/** No plus sign, space or leading zero: a value such as the postal code `01067` is no counter. */
-const decimalInteger = /^(?:0|-?[1-9]\d*)$/;
+const [minus, zero] = [0x2d, 0x30];
 /** JSON writes integers from 1e21 on with an exponent. */
 const digitsMax = 22;
 
@@ -44,7 +43,7 @@ export function planIncrement(
   if (typeof old !== 'number') return old;
   const sum = old + by;
   if (!Number.isSafeInteger(sum)) return 'overflow';
-  const value = Buffer.from(String(sum), 'latin1');
+  const value = utf8Bytes(String(sum));
   const takesExpiry = stored === undefined || (addsExpiry && storedExpiresMs === undefined);
   const put = {
     type: 'put',
@@ -55,11 +54,18 @@ export function planIncrement(
   return { sum, put };
 }
 
-/** The number in a stored value. */
+/** No plus sign, space or leading zero: a value such as the postal code `01067` is no counter. */
 export function counterValue(stored: Uint8Array): IncrementOutcome {
-  if (stored.length > digitsMax) return 'not-integer';
-  const digits = bufferOf(stored).toString('latin1');
-  if (!decimalInteger.test(digits)) return 'not-integer';
-  const value = Number(digits);
-  return Number.isSafeInteger(value) ? value : 'overflow';
+  const { length } = stored;
+  const first = stored[0] === minus ? 1 : 0;
+  const hasLeadingZero = length > 1 && stored[first] === zero;
+  if (length === first || length > digitsMax || hasLeadingZero) return 'not-integer';
+  let value = 0;
+  for (let at = first; at < length; at++) {
+    const digit = (stored[at] as number) - zero;
+    if (digit < 0 || digit > 9) return 'not-integer';
+    value = 10 * value + digit;
+  }
+  if (!Number.isSafeInteger(value)) return 'overflow';
+  return first === 0 ? value : -value;
 }

@@ -6,7 +6,7 @@
  * the earlier additions. No caller puts or deletes a key to which it adds.
  */
 import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.js';
-import { compareBytes, ThemisError } from '../../runtime/base/index.js';
+import { compareBytes, compareKeys, ThemisError } from '../../runtime/base/index.js';
 import { type KindNumber, kinds } from '../../runtime/slo/index.js';
 import { isReserved } from '../../storage/state/index.js';
 import { counterValue, type Increment, type PlannedIncrement, planIncrement } from './increment.js';
@@ -144,7 +144,8 @@ export function mayRepeatKey(
     if (type !== undefined && one.type !== type) continue;
     for (let before = 0; before < at; before++) {
       const other = entries[before] as Step;
-      if ((type ?? other.type) === other.type && isSameValue(one.key, other.key)) return true;
+      if (one.key.length !== other.key.length || (type ?? other.type) !== other.type) continue;
+      if (compareKeys(one.key, other.key) === 0) return true;
     }
   }
   return false;
@@ -190,8 +191,12 @@ export function writesOf(steps: readonly Step[]): TransactionOperation[] {
 
 /** For the objectives: a lone increment is a write, and any other command a transaction. */
 export function commandKind(steps: readonly Step[]): KindNumber {
-  const own = steps.filter(({ key }) => !isReserved(key));
-  return own.length === 1 && own.every(isAddition) ? kinds.write : kinds.transaction;
+  let additions = 0;
+  for (const step of steps) {
+    if (isReserved(step.key)) continue;
+    if (!isAddition(step) || ++additions > 1) return kinds.transaction;
+  }
+  return additions === 1 ? kinds.write : kinds.transaction;
 }
 
 /** Bytes of the keys and values. */
