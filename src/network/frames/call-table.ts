@@ -72,6 +72,7 @@ export function servedCalls<Table>(table: Table, handlers: TableHandlers<Table>)
 }
 
 const noBody = bodyReader();
+const shortAnswerBytes = 256;
 
 /** No answer but success. */
 export const done: AnswerCodec<void, unknown> = {
@@ -88,7 +89,11 @@ export function answerOf<Read, Written>(
   bytesOf?: (answer: Written) => number,
 ): AnswerCodec<Read, Written> {
   return {
-    encode: (answer) => bodyOf((body) => codec.write(body, answer), bytesOf?.(answer)),
+    encode: (answer) => {
+      // From Node's pool: the outbox copies a short answer, and its own memory would cost more.
+      const room = Buffer.allocUnsafe(bytesOf?.(answer) ?? shortAnswerBytes);
+      return bodyOf((body) => codec.write(body, answer), room);
+    },
     decode: (body, asked) => codec.read(body ?? noBody, asked),
   };
 }

@@ -57,7 +57,7 @@ export class BodyWriter {
     this.#ensure(varintBytesMax);
     let rest = value;
     while (rest >= 128) {
-      this.#bytes[this.at++] = (rest % 128) + 128;
+      this.#bytes[this.at++] = (rest & 127) | 128;
       rest = Math.floor(rest / 128);
     }
     this.#bytes[this.at++] = rest;
@@ -94,9 +94,9 @@ export class BodyWriter {
   }
 }
 
-/** Returns the bytes that `write` produces, in a new buffer. */
-export function bodyOf(write: (body: BodyWriter) => void, roomBytes = 256): Buffer {
-  const body = new BodyWriter(roomBytes);
+/** Returns the bytes that `write` produces. `room` is that of `BodyWriter`. */
+export function bodyOf(write: (body: BodyWriter) => void, room: number | Buffer = 256): Buffer {
+  const body = new BodyWriter(room);
   write(body);
   return body.view();
 }

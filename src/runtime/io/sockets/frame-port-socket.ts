@@ -9,6 +9,8 @@ import { limits } from '../../config/index.js';
 import { type FramePort, noListener } from './frame-port.js';
 
 const headBytes = 4;
+/** Up to this length, a copy of a frame costs less than a second write to the stream. */
+const copiedBytesMax = 4_000;
 
 export function socketFramePort(socket: Socket): FramePort {
   return new SocketFramePort(socket);
@@ -39,8 +41,13 @@ class SocketFramePort implements FramePort {
   }
 
   send(frame: Uint8Array): boolean {
-    const head = Buffer.allocUnsafe(headBytes);
+    const isCopied = frame.length <= copiedBytesMax;
+    const head = Buffer.allocUnsafe(headBytes + (isCopied ? frame.length : 0));
     head.writeUInt32LE(frame.length, 0);
+    if (isCopied) {
+      head.set(frame, headBytes);
+      return this.#socket.write(head);
+    }
     this.#socket.cork();
     this.#socket.write(head);
     const hasRoom = this.#socket.write(frame);
