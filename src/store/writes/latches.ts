@@ -19,6 +19,7 @@ import {
   type ThemisError,
 } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
+import { hashBytes } from '../../storage/state/index.js';
 
 /**
  *   read         a read in a cluster, until it has its version
@@ -77,6 +78,7 @@ export type StartDeadline = (latch: Latch) => TimerHandle;
 /** A latch in the queue of one key. */
 interface KeyLink {
   readonly name: string;
+  readonly bucket: number;
   readonly latch: Latch;
   older: KeyLink | null;
   newer: KeyLink | null;
@@ -90,6 +92,7 @@ interface LatchesOfMode {
 }
 
 const noLatches: readonly Latch[] = [];
+const buckets = 1024;
 
 export class Latches {
   /** The number of latches that a write may have to wait for. Only the table changes it. */
@@ -97,6 +100,8 @@ export class Latches {
   #acquired = 0;
   /** The tail of each key's queue, by the name of the key. */
   readonly #newest = new Map<string, KeyLink>();
+  /** The links by the hash of their keys. Most keys of a write have none, and so need no name. */
+  readonly #linksInBucket = new Uint32Array(buckets);
   readonly #modes = Object.fromEntries(
     (Object.keys(waitsFor) as LatchMode[]).map((mode) => {
       return [mode, { blocksWrites: beforeWrite.includes(mode), count: 0, scanned: new Set() }];
@@ -121,7 +126,7 @@ export class Latches {
     if (ofMode.blocksWrites) this.writeBlockers++;
     // Only clears look for commits and retries, so an index would cost more than it saves.
     if (!ofMode.blocksWrites || !isKeyList(scope)) ofMode.scanned.add(latch);
-    else for (const key of scope) latch.links.push(this.#append(nameOf(key), latch));
+    else for (const key of scope) latch.links.push(this.#append(key, latch));
     return latch;
   }
 
@@ -179,7 +184,7 @@ export class Latches {
     }
     if (!mayBeIndexed) return found;
     const stopsAtWrite = modes === waitsFor.write || modes === waitsFor.conditional;
-    for (const name of isKeyList(scope) ? scope.map(nameOf) : this.#namesIn(scope)) {
+    for (const name of this.#namesIn(scope)) {
       for (let link = this.#newest.get(name) ?? null; link !== null; link = link.older) {
         const { mode, number } = link.latch;
         if (number < before && modes.includes(mode)) found.push(link.latch);
@@ -189,12 +194,19 @@ export class Latches {
     return found;
   }
 
+  /** Includes every name of the scope that has a queue. */
   #namesIn(scope: LatchScope): string[] {
-    return [...this.#newest.keys()].filter((name) => covers(scope, name));
+    if (!isKeyList(scope)) return [...this.#newest.keys()].filter((name) => covers(scope, name));
+    const names: string[] = [];
+    for (const key of scope) if (this.#linksInBucket[bucketOf(key)] !== 0) names.push(nameOf(key));
+    return names;
   }
 
-  #append(name: string, latch: Latch): KeyLink {
-    const link: KeyLink = { name, latch, older: this.#newest.get(name) ?? null, newer: null };
+  #append(key: Uint8Array, latch: Latch): KeyLink {
+    const [name, bucket] = [nameOf(key), bucketOf(key)];
+    const older = this.#newest.get(name) ?? null;
+    const link: KeyLink = { name, bucket, latch, older, newer: null };
+    (this.#linksInBucket[bucket] as number)++;
     if (link.older !== null) link.older.newer = link;
     this.#newest.set(name, link);
     return link;
@@ -205,7 +217,8 @@ export class Latches {
     assert(ofMode.count-- > 0, 'a latch leaves the table once');
     if (ofMode.blocksWrites) this.writeBlockers--;
     if (latch.links.length === 0) ofMode.scanned.delete(latch);
-    for (const { name, older, newer } of latch.links) {
+    for (const { name, bucket, older, newer } of latch.links) {
+      (this.#linksInBucket[bucket] as number)--;
       if (older !== null) older.newer = newer;
       if (newer !== null) newer.older = older;
       else if (older !== null) this.#newest.set(name, older);
@@ -349,6 +362,10 @@ class LatchWait {
     if (this.#refusal === null) this.#ended.resolve();
     else this.#ended.reject(this.#refusal);
   }
+}
+
+function bucketOf(key: Uint8Array): number {
+  return hashBytes(key, 0, key.length) & (buckets - 1);
 }
 
 function waitFor(latches: readonly Latch[]): LatchWait | null {
