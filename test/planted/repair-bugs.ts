@@ -83,10 +83,10 @@ export const repairBugs: readonly PlantedBug[] = [
     expects: 'one copy suffices under writes',
   },
   {
-    name: 'the parity across tables leaves out the last word of each',
+    name: 'the parity across tables leaves out the last words of each',
     file: 'src/storage/tables/table-groups.js',
     find: 'addWords(sum, read, words);',
-    replace: 'addWords(sum, read, words - 1);',
+    replace: 'addWords(sum, read, words - 4);',
     test: damage,
     filter: 'a destroyed table, with {}',
     expects: 'a lost state, and a destroyed table',

@@ -6,7 +6,7 @@
  *
  * A group lives as long as all its tables. Its tables are neighbours in one level, because
  * compaction replaces neighbours together: so each snapshot encodes little more than the new
- * tables.
+ * tables. That needs tables which are short beside a compaction (docs/internals/STATE.md).
  */
 import { compareBytes, MiB, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -190,7 +190,7 @@ function xor(
   { fileSystem, kernel }: FolderFiles,
   take: (chunk: Uint8Array, at: number) => void,
 ): number | null {
-  const [sum, read] = [new BigInt64Array(chunkBytes / 8), new BigInt64Array(chunkBytes / 8)];
+  const [sum, read] = [new Int32Array(chunkBytes / 4), new Int32Array(chunkBytes / 4)];
   const [sumBytes, readBytes] = [new Uint8Array(sum.buffer), new Uint8Array(read.buffer)];
   let crc = 0;
   for (let at = 0; at < bytes; at += chunkBytes) {
@@ -200,8 +200,8 @@ function xor(
       if (length <= 0) continue;
       const readChunk = (file: FileHandle) => readDamaged(file, readBytes, length, at);
       if (!withFile(fileSystem, source.path, { access: 'read' }, readChunk)) return null;
-      const words = Math.ceil(length / 8);
-      readBytes.fill(0, length, 8 * words);
+      const words = 4 * Math.ceil(length / 16);
+      readBytes.fill(0, length, 4 * words);
       addWords(sum, read, words);
     }
     const chunk = sumBytes.subarray(0, Math.min(chunkBytes, bytes - at));
@@ -211,7 +211,15 @@ function xor(
   return crc;
 }
 
-/** V8 compiles this loop to 64-bit instructions, without allocating. */
-function addWords(sum: BigInt64Array, words: BigInt64Array, count: number): void {
-  for (let i = 0; i < count; i++) sum[i] = (sum[i] as bigint) ^ (words[i] as bigint);
+/**
+ * `count` is a multiple of 4. Not a BigInt64Array: V8 compiles that loop well only at times, and
+ * otherwise allocates for each word, which takes 30 times as long.
+ */
+function addWords(sum: Int32Array, words: Int32Array, count: number): void {
+  for (let i = 0; i < count; i += 4) {
+    sum[i] = (sum[i] as number) ^ (words[i] as number);
+    sum[i + 1] = (sum[i + 1] as number) ^ (words[i + 1] as number);
+    sum[i + 2] = (sum[i + 2] as number) ^ (words[i + 2] as number);
+    sum[i + 3] = (sum[i + 3] as number) ^ (words[i + 3] as number);
+  }
 }
