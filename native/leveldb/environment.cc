@@ -2,6 +2,7 @@
 #include "environment.h"
 
 #ifdef THEMIS_LEVELDB
+#include <algorithm>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -71,6 +72,12 @@ class Deletions {
         [](void* deletions) { static_cast<Deletions*>(deletions)->end(); }, this);
   }
 
+  // LevelDB requests a deletion again as long as it finds the file.
+  bool has(const std::string& name) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    return std::count(names_.begin(), names_.end(), name) > 0;
+  }
+
   // When it returns, everything that was added is deleted.
   void end() {
     const std::lock_guard<std::mutex> deleting(deleting_);
@@ -107,13 +114,17 @@ class Environment : public FolderEnvironment {
   void Schedule(void (*run)(void*), void* db) override { scheduler_.schedule(run, db); }
   void hurry() override { scheduler_.hurry(); }
   void begin_compactions() override { scheduler_.begin(); }
-  bool hold_compactions() override { return scheduler_.hold(); }
+  void hold_compactions() override { scheduler_.hold(); }
 
   // Tables and logs are large, and their names are never reused (patch 37). The name of a MANIFEST
   // that could not be written is reused by the next attempt.
   leveldb::Status DeleteFile(const std::string& name) override {
     if (!has_ending(name, ".ldb") && !has_ending(name, ".log")) return EnvWrapper::DeleteFile(name);
-    if (has_ending(name, ".ldb")) nodes_.erase(name);
+    if (has_ending(name, ".ldb")) {
+      nodes_.erase(name);
+      uint64_t bytes = 0;
+      if (!deletions().has(name) && GetFileSize(name, &bytes).ok()) replaced_bytes += bytes;
+    }
     deletions().add(name);
     return leveldb::Status::OK();
   }

@@ -16,10 +16,12 @@ class FolderEnvironment : public leveldb::EnvWrapper {
   // See Scheduler.
   virtual void hurry() = 0;
   virtual void begin_compactions() = 0;
-  virtual bool hold_compactions() = 0;
+  virtual void hold_compactions() = 0;
 
   // Tables that reads and compactions have repaired.
   std::atomic<uint32_t> repairs{0};
+  // Bytes of the tables that have been deleted.
+  std::atomic<uint64_t> replaced_bytes{0};
 };
 
 // `nodes` caches the index trees of the folder's tables (index_tree.h).

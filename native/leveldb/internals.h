@@ -32,6 +32,10 @@ struct Internals {
     uint32_t seed;
     return db.NewInternalIterator(options, &sequence, &seed);
   }
+  // See patch 99. Hold the scheduler meanwhile, or the compaction begins again and again.
+  static void abandon_compactions(DBImpl& db, bool abandons) {
+    db.abandons_compactions_.Release_Store(abandons ? &db : nullptr);
+  }
 
   using ListNode = MemTable::Table::Node;
   static ListNode* list_head(MemTable& table) { return table.table_.head_; }

@@ -29,6 +29,8 @@ constexpr double kLevelRatio = 6;
 constexpr double kLevelExcessMax = 1.5;
 // unless that has this many tables. LevelDB stops all writes at 36.
 constexpr size_t kUrgentTables = 32;
+// More tables make the groups of a snapshot's parity cheaper to renew, and its links dearer.
+constexpr uint64_t kTablesPerState = 256;
 constexpr uint64_t kManifestBytesMax = 1024 * 1024;
 // An edit names a table in about a tenth of this.
 constexpr uint64_t kManifestBytesPerTable = 1024;
@@ -55,6 +57,32 @@ bool ends_before(const FileMetaData& one, const FileMetaData& other) {
   return one.largest.user_key().compare(other.smallest.user_key()) < 0;
 }
 
+struct Neighbours {
+  size_t first = 0, count = 0;
+  // Bytes that they overlap for each of their own.
+  double ratio = 0;
+};
+
+Neighbours least_overlap(const std::vector<FileMetaData*>& tables,
+                         const std::vector<FileMetaData*>& below, uint64_t bytes_max) {
+  Neighbours best;
+  size_t at = 0;
+  for (size_t first = 0; first < tables.size(); first += 1) {
+    size_t last = first;
+    uint64_t own = tables[first]->file_size, overlapped = 0;
+    while (last + 1 < tables.size() && own + tables[last + 1]->file_size <= bytes_max) {
+      own += tables[++last]->file_size;
+    }
+    while (at < below.size() && ends_before(*below[at], *tables[first])) at += 1;
+    for (size_t i = at; i < below.size() && !ends_before(*tables[last], *below[i]); i += 1) {
+      overlapped += below[i]->file_size;
+    }
+    const double ratio = static_cast<double>(overlapped) / static_cast<double>(own);
+    if (best.count == 0 || ratio < best.ratio) best = {first, last + 1 - first, ratio};
+  }
+  return best;
+}
+
 // Whether the last of a level's tables may be a whole memtable. Sorted input may lie before it.
 bool may_end_with_memtable(const std::vector<FileMetaData*>& tables) {
   if (tables.size() <= 1) return tables.size() == 1;
@@ -72,23 +100,20 @@ double merged_memtables(const std::vector<FileMetaData*>* files, const leveldb::
   return static_cast<double>(std::clamp(half, least, kMergedMemtablesMax));
 }
 
-FileMetaData* least_overlapping(const std::vector<FileMetaData*>& tables,
-                                const std::vector<FileMetaData*>& below) {
-  FileMetaData* best = nullptr;
-  double least = 0;
-  size_t first = 0;
-  for (FileMetaData* table : tables) {
-    while (first < below.size() && ends_before(*below[first], *table)) first += 1;
-    uint64_t bytes = 0;
-    for (size_t at = first; at < below.size() && !ends_before(*table, *below[at]); at += 1) {
-      bytes += below[at]->file_size;
-    }
-    const double ratio = static_cast<double>(bytes) / static_cast<double>(table->file_size);
-    if (best != nullptr && ratio >= least) continue;
-    best = table;
-    least = ratio;
-  }
-  return best;
+uint64_t table_bytes(const std::vector<FileMetaData*>* files, const leveldb::Options& options) {
+  const uint64_t least = options.min_file_size, most = options.max_file_size;
+  if (least == 0 || least > most) return most;
+  double bytes = 0;
+  for (int level = 0; level < kNumLevels; level += 1) bytes += bytes_of(files[level]);
+  return std::clamp(static_cast<uint64_t>(bytes) / kTablesPerState, least, most);
+}
+
+std::vector<FileMetaData*> least_overlapping(const std::vector<FileMetaData*>& tables,
+                                             const std::vector<FileMetaData*>& below,
+                                             uint64_t bytes_max) {
+  Neighbours best = least_overlap(tables, below, 0);
+  if (best.ratio > 0) best = least_overlap(tables, below, bytes_max);
+  return {&tables[best.first], &tables[best.first] + best.count};
 }
 
 double level_bytes_max(const std::vector<FileMetaData*>* files, const leveldb::Options* options,

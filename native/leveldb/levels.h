@@ -22,9 +22,17 @@ inline constexpr uint64_t kMergedMemtablesMax = 8;
 double merged_memtables(const std::vector<leveldb::FileMetaData*>* files,
                         const leveldb::Options* options);
 
-// The table whose compaction rewrites the fewest bytes `below` for each of its own.
-leveldb::FileMetaData* least_overlapping(const std::vector<leveldb::FileMetaData*>& tables,
-                                         const std::vector<leveldb::FileMetaData*>& below);
+// The length at which a compaction ends a table: a fixed part of the state, from `min_file_size` to
+// `max_file_size`. Without the former it is the latter.
+uint64_t table_bytes(const std::vector<leveldb::FileMetaData*>* files,
+                     const leveldb::Options& options);
+
+// The table whose compaction rewrites the fewest bytes `below` for each of its own, taken with as
+// many of the next tables as fit into `bytes_max`. A table that overlaps nothing is returned alone,
+// because only a single table moves down without a rewrite.
+std::vector<leveldb::FileMetaData*> least_overlapping(
+    const std::vector<leveldb::FileMetaData*>& tables,
+    const std::vector<leveldb::FileMetaData*>& below, uint64_t bytes_max);
 
 // The size at which a level is compacted into the next.
 //

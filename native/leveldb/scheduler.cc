@@ -27,8 +27,6 @@ struct Scheduler::Shared {
   // The folder is in the queue of the thread for compactions.
   bool awaits_turn = false;
   bool is_held = false;
-  // Two for a moment: a job schedules the next one before it returns.
-  int running = 0;
 };
 
 namespace {
@@ -66,11 +64,8 @@ void run_job(void* owned) {
     if (is_turn ? !shared.is_held : shared.serial == ticket->serial) std::swap(run, shared.run);
     if (run == nullptr) return;
     db = shared.db;
-    shared.running += 1;
   }
   run(db);
-  const std::lock_guard<std::mutex> lock(shared.mutex);
-  shared.running -= 1;
 }
 
 // Under the mutex.
@@ -139,10 +134,9 @@ void Scheduler::begin() {
   begin_now(shared_);
 }
 
-bool Scheduler::hold() {
+void Scheduler::hold() {
   const std::lock_guard<std::mutex> lock(shared_->mutex);
   shared_->is_held = true;
-  return shared_->running > 0;
 }
 
 }  // namespace themis::store

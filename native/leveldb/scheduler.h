@@ -25,9 +25,9 @@ class Scheduler {
   void hurry();
   // Ends the first half second, and a hold.
   void begin();
-  // No compaction begins until `begin`. Returns whether a job still runs. A hold must be short:
-  // LevelDB stops writes and flushes while level 0 is full.
-  bool hold();
+  // No compaction begins until `begin`. A hold must be short: LevelDB stops writes and flushes
+  // while level 0 is full.
+  void hold();
 
   struct Shared;
 

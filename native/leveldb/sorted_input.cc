@@ -6,6 +6,7 @@
 
 #include "flush_iterator.h"
 #include "internals.h"
+#include "levels.h"
 #include "state_keys.h"
 
 namespace themis::store {
@@ -115,9 +116,10 @@ Join next_join(const std::vector<FileMetaData*>* files, const leveldb::Options& 
                size_t surplus_max) {
   Join longest;
   size_t surplus = 0;
+  const uint64_t bytes_max = table_bytes(files, options);
   for (int level = kNumLevels - 1; level > 0; level -= 1) {
     for (size_t first = 0; first < files[level].size();) {
-      const size_t count = count_fitting(files[level], first, options.max_file_size);
+      const size_t count = count_fitting(files[level], first, bytes_max);
       if (count > longest.count) longest = {level, first, count};
       surplus += count - 1;
       first += count;

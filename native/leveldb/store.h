@@ -69,6 +69,7 @@ struct Settings {
   bool compresses;
   size_t index_cache;  // for index trees; shared like `cache`
   int open_files;      // LevelDB's max_open_files
+  size_t least_file = 0;  // see table_bytes in levels.h
 };
 
 struct DeletionStep;
@@ -86,6 +87,8 @@ class Store {
   const std::string& path() const;
   // Tables that reads and compactions have repaired since the folder was opened.
   uint32_t repairs() const;
+  // Bytes of the tables that compactions have replaced since then.
+  uint64_t replaced_bytes() const;
 
   // Entries, in the order of the writes; those without a value delete their key.
   leveldb::Status write(leveldb::Slice entries) const;
@@ -97,8 +100,8 @@ class Store {
   bool has_room() const;
   // Ends the delay of compactions after the open (scheduler.h), for a caller that waits for them.
   void begin_compactions() const;
-  // See Scheduler::hold.
-  bool hold_compactions() const;
+  // See Scheduler::hold. Also abandons the running compaction.
+  void hold_compactions() const;
   // Compacts the key range, dropping versions that no snapshot sees.
   void compact(const leveldb::Slice& from, const leveldb::Slice& to) const;
   // Takes the next step of deletions.h.

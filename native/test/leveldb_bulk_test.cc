@@ -69,6 +69,77 @@ CASE(compacts_the_least_overlap) {
   CHECK(left[0].smallest.user_key() == key_of(0) && left[1].smallest.user_key() == key_of(400));
 }
 
+CASE(tables_follow_the_size) {
+  const struct {
+    uint64_t least, most;
+    size_t tables;
+  } rows[] = {{0, 64 * KiB, 32},
+              {32 * KiB, 64 * KiB, 64},
+              // A 256th of the state.
+              {4 * KiB, 64 * KiB, 256},
+              {128 * KiB, 64 * KiB, 32}};
+  for (const auto& [least, most, tables] : rows) {
+    Fixture fixture;
+    fixture.lay_out({table_of(1, 0, 2048)});
+    fixture.options.min_file_size = least;
+    fixture.options.max_file_size = most;
+    fixture.options.block_size = KiB;
+    fixture.open();
+    fixture.compact(1, key_of(0), key_of(2048));
+    const size_t found = fixture.tables_at(2).size();
+    CHECK(found > 0.85 * tables && found < 1.15 * tables);
+  }
+}
+
+CASE(short_tables_are_compacted_together) {
+  // Level 1 is over its limit by one table. The last of its tables overlaps nothing, or little.
+  for (const int overlapped_end : {70, 75}) {
+    Fixture fixture;
+    std::vector<Table> tables{table_of(2, 0, 30), table_of(2, 30, overlapped_end)};
+    for (int first = 0; first < 80; first += 10) tables.push_back(table_of(1, first, first + 10));
+    fixture.lay_out(tables);
+    fixture.options.write_buffer_size = 19 * KiB;
+    fixture.options.min_file_size = 10 * KiB;
+    fixture.options.max_file_size = 35 * KiB;
+    fixture.open();
+    fixture.env.settle();
+    const size_t left = fixture.tables_at(1).size();
+    CHECK(overlapped_end == 70 ? left == 7 : left <= 5);
+    for (int i = 0; i < 80; i += 1) CHECK(fixture.get(key_of(i)) == kValue);
+  }
+}
+
+CASE(a_compaction_is_abandoned) {
+  Fixture fixture;
+  fixture.lay_out({table_of(1, 0, 100), table_of(2, 0, 100)});
+  fixture.options.write_buffer_size = fixture.options.max_file_size = 16 * KiB;
+  fixture.env.hold();
+  fixture.open();
+  // The compaction meets the flag within its second table. It then runs again, to the end.
+  int created = 0, abandoned = 0;
+  fixture.env.fault = [&](const std::string& call, const std::string& name) {
+    if (call == "create" && contains(name, ".ldb") && ++created == 2) {
+      store::Internals::abandon_compactions(*fixture.db, true);
+    }
+    return Status::OK();
+  };
+  std::thread settling([&] { fixture.env.settle(); });
+  while (fixture.own->replaced_bytes == 0) std::this_thread::yield();
+  abandoned = created;
+  CHECK(fixture.tables_at(1).size() == 1 && fixture.tables_at(2).size() == 1);
+  store::Internals::abandon_compactions(*fixture.db, false);
+  settling.join();
+  store::end_deletions();
+  CHECK(abandoned == 2 && fixture.tables_at(1).empty());
+  size_t files = 0, listed = 0;
+  for (const auto& file : fs::directory_iterator(fixture.path)) {
+    files += file.path().extension() == ".ldb";
+  }
+  for (int level = 0; level < kNumLevels; level += 1) listed += fixture.tables_at(level).size();
+  CHECK(files == listed);
+  for (int i = 0; i < 100; i += 1) CHECK(fixture.get(key_of(i)) == kValue);
+}
+
 CASE(crowded_level_0_is_compacted_at_once) {
   Fixture fixture;
   // The last table of level 0 reaches into the second of level 1.

@@ -11,12 +11,17 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../src/index.js';
 import { codeOf, GiB, must } from '../../src/runtime/base/index.js';
+import { limits } from '../../src/runtime/config/index.js';
 import { nodeFileSystem } from '../../src/runtime/io/index.js';
+import { openLevelStore, toStoredKey } from '../../src/storage/state/index.js';
 import { findState } from '../../src/store/core/index.js';
 import { hasAddon } from '../fixtures/addon.js';
 import { changeFile, rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { until } from '../promises/trial.js';
 import {
   audited,
+  closeWithLog,
   copyOf,
   keyAt,
   largeStore,
@@ -211,6 +216,49 @@ testAddon('a snapshot protects the tables that stay when others of their group g
   await scanAll?.(again, records);
   await again.close();
 });
+
+testAddon(
+  'a snapshot follows compactions, and rebuilds new, regrouped and kept tables',
+  async () => {
+    const [folder, count] = [join(temporaryFolder(), 'store'), 24_000];
+    const snapshots = () => readdirSync(join(folder, 'snapshots'));
+    const names = (ending: string) =>
+      readdirSync(snapshotIn(folder)).filter((name) => name.endsWith(ending));
+    const db = await open(folder, { segmentBytes: 4 << 20 });
+    await load(db, 0, count);
+    // A second handle compacts without the snapshot that `compactRange` takes.
+    const state = await openLevelStore(findState(nodeFileSystem(), folder));
+    const rewrite = async (end: number) => {
+      for (let number = 0; number < end; number += 1_000) {
+        await state.tables?.rewrite(toStoredKey(Buffer.from(keyAt(number))));
+      }
+    };
+    await db.compactRange('', '~');
+    await rewrite(count);
+    await db.takeSnapshot();
+    const [[first], tables, parity] = [snapshots(), names('.ldb'), names('.parity')];
+    assert.ok(tables.length > limits.groupTablesMax, `${tables}`);
+    await load(db, count - 1, count);
+    await rewrite(10_000);
+    await until('the snapshot is renewed', () => {
+      return snapshots().every((name) => name !== first && name.endsWith('.linked'));
+    });
+    await state.close();
+    assert.ok(
+      names('.parity').some((name) => parity.includes(name)),
+      'a group is kept',
+    );
+    await closeWithLog(db);
+    const kept = names('.ldb').filter((name) => tables.includes(name));
+    const added = names('.ldb').filter((name) => !tables.includes(name));
+    for (const name of [added[0], kept[0], kept.at(-2)]) {
+      truncateSync(join(snapshotIn(folder), must(name, 'a table')));
+      const again = await open(folder);
+      await scanAll?.(again, count);
+      await closeWithLog(again);
+    }
+  },
+);
 
 testAddon('two destroyed tables of one group cost their keys, and no file is moved', async () => {
   const folder = copyOf(sound);

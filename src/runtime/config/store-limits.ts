@@ -121,10 +121,7 @@ export const smallStateBytesMax = 2 * MiB;
 export const lightOpenBytesMax = 4 * MiB;
 /** Its state is applied there too, until the records since the open have more bytes than this. */
 export const lightApplyBytesMax = 256 * KiB;
-/**
- * The log between two snapshots: the state's size divided by this, within two bounds. A linked
- * snapshot keeps the tables that compactions replace meanwhile: up to eight times that log.
- */
+/** The log between two snapshots: the state's size divided by this, within two bounds. */
 export const snapshotIntervalsPerState = 16;
 export const snapshotIntervalBytesMin = 64 * MiB;
 export const snapshotIntervalBytesMax = 256 * MiB;
@@ -133,6 +130,12 @@ export const snapshotIntervalBytesMax = 256 * MiB;
  * `snapshotLogBytes`. Each links every table, so the links per logged byte stay constant.
  */
 export const linkedSnapshotsPerStateMax = 64;
+/**
+ * A plain store also renews its linked snapshot when compactions have replaced this part of the
+ * state, and at least `replacedBytesMin`: the snapshot keeps those tables on disk.
+ */
+export const replacedPartsPerState = 16;
+export const replacedBytesMin = 16 * MiB;
 /** Writes have paused when fewer bytes of records than `pausedBytesMax` come in this time. */
 export const pauseMs = 10_000;
 export const pausedBytesMax = 64 * KiB;
@@ -237,6 +240,8 @@ export const stateWriteBufferBytes = shareOfMemory(1 / 128, { least: MiB, most: 
 export const stateReplayBytesMax = 1 * MiB;
 /** Size of one of LevelDB's tables. */
 export const stateFileBytes = 16 * MiB;
+/** The tables of a plain store grow with its state from this size, and so does each parity file. */
+export const groupedFileBytesMin = 2 * MiB;
 /** Entries that a copy hands to the thread that writes its tables. It holds two such chunks. */
 export const tableChunkBytes = 1 * MiB;
 /** Records that a thread verifies between two looks at a copy's signal and rate. */

@@ -631,6 +631,7 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
     },
     truncateLog: (index) => log.truncate(commandStream, index),
     logBytes: () => log.appendedBytes,
+    replacedBytes: () => served.state.store.tables?.replacedBytes ?? 0,
     taken: () => metrics.snapshotsTaken.inc(),
     spaceLeft: () => log.spaceLeft,
     conditions: served.conditions,

@@ -178,8 +178,9 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
     discard: loadDiscard(kernel),
     repairsTables: tableFiles(kernel) !== null,
-    openReadHandle: async (statePath) => {
-      return withTimedReads(await openLevelStore(statePath, fileSystem, kernel, options), disk);
+    openReadHandle: async (statePath, use) => {
+      const store = await openLevelStore(statePath, fileSystem, kernel, { ...options, ...use });
+      return withTimedReads(store, disk);
     },
     startState: (serve, shared, listener, renew) => {
       const start = (next: StateServe) => states.start(next, shared, listener, isLight === true);

@@ -93,7 +93,7 @@ export interface Backend extends Runtime {
   /** Whether tables have parity and snapshots can link them. Needs real files and the addon. */
   readonly repairsTables: boolean;
   /** Opens the handle that the main loop reads through; before `startState`. */
-  openReadHandle(statePath: string): Promise<KeyValueStore>;
+  openReadHandle(statePath: string, use?: { readonly hasGroups: boolean }): Promise<KeyValueStore>;
   /** Starts the loop that applies committed records to a prepared state. */
   startState(
     start: StateServe,

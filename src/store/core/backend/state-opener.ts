@@ -128,7 +128,8 @@ export class StateOpener {
 
   /** The handle that the main loop reads through. */
   async handle(): Promise<KeyValueStore> {
-    this.#handle ??= await this.#backend.openReadHandle(this.#path);
+    const hasGroups = this.#setting.identity.group === undefined;
+    this.#handle ??= await this.#backend.openReadHandle(this.#path, { hasGroups });
     return this.#handle;
   }
 

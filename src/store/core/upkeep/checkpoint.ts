@@ -10,7 +10,9 @@
  * Intervals are shorter when little space is free, and with a small `snapshotLogBytes` down to
  * their least. That least grows with the state, because the cost of either kind does.
  *
- * When writes pause, a linked snapshot is renewed as soon as that frees a 64th of the state.
+ * A linked snapshot keeps the tables that compactions replace. A plain store renews it, without
+ * yielding to calls, whenever they have replaced a sixteenth of the state. When writes pause, any
+ * linked snapshot is renewed as soon as that frees a 64th of the state.
  *
  * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
@@ -24,6 +26,7 @@ import { tablesDamaged } from '../../../storage/tables/index.js';
 import type { Backend } from '../backend/backend.js';
 import type { SnapshotKind } from '../state/snapshot-tasks.js';
 import { FileConditions } from './file-conditions.js';
+import { ReplacedTables } from './replaced-tables.js';
 
 export interface CheckpointResult {
   readonly kind: SnapshotKind;
@@ -32,7 +35,10 @@ export interface CheckpointResult {
 }
 
 export interface CheckpointOptions {
-  readonly backend: Pick<Backend, 'background' | 'clock' | 'computeQueued' | 'keepAlive'>;
+  readonly backend: Pick<
+    Backend,
+    'background' | 'clock' | 'computeQueued' | 'keepAlive' | 'timers'
+  >;
   readonly snapshotLogBytes: number;
   /** Snapshots on disk at open, newest first. */
   readonly snapshots: readonly CheckpointResult[];
@@ -53,6 +59,8 @@ export interface CheckpointOptions {
   readonly logBytes: () => number;
   /** Bytes of log after the newest snapshot, at open. */
   readonly loggedBytes: number;
+  /** See StoreTables.replacedBytes. Absent: snapshots do not follow compactions. */
+  readonly replacedBytes?: () => number;
   /** At open, the log has the records after this index. Default: 0. */
   readonly logStart?: number;
   readonly taken: (snapshot: CheckpointResult) => void;
@@ -109,6 +117,8 @@ export class Checkpoint {
   #takenAtBytes: number;
   /** Commits since the last snapshot. Each one pads its batch to whole blocks of the log. */
   #commits = 0;
+  /** Null unless snapshots follow compactions. */
+  readonly #replaced: ReplacedTables | null;
   /** Space that was left when a snapshot was last tried. */
   #triedAtSpace = 0;
   /** Set from a failed snapshot until one succeeds: the pause, and the time of its end. */
@@ -120,6 +130,10 @@ export class Checkpoint {
     this.#takenAtBytes = -options.loggedBytes;
     this.#shedIndex = options.logStart ?? 0;
     this.conditions = options.conditions ?? new FileConditions();
+    const { backend, replacedBytes } = options;
+    this.#replaced = replacedBytes
+      ? new ReplacedTables(backend.timers, replacedBytes, () => this.#beginIfDue())
+      : null;
     this.#noteProtection();
   }
 
@@ -167,15 +181,16 @@ export class Checkpoint {
   }
 
   /**
-   * Whether the log has grown by `intervals` snapshot intervals since the last snapshot. After a
-   * `shed`, also when the space has doubled since the last try; after a failure, also when a pause
-   * has passed and the disk has space.
+   * Whether the log has grown by `intervals` snapshot intervals since the last snapshot, or
+   * compactions have outdated it. After a `shed`, also when the space has doubled since the last
+   * try; after a failure, also when a pause has passed and the disk has space.
    */
   isDue(intervals = 1): boolean {
     if (this.#running !== null) return false;
     if (this.#isUnprotected && this.#spaceLeft > 2 * this.#triedAtSpace) return true;
     if (this.#retry !== null && this.#nowMs >= this.#retry.dueMs && this.#spaceLeft > 0)
       return true;
+    if (this.#isOutdated) return true;
     const interval = this.#interval();
     const paddedMax = Math.max(limits.snapshotIntervalBytesMax, interval);
     if (this.#commits * limits.blockBytes >= intervals * paddedMax) return true;
@@ -185,6 +200,7 @@ export class Checkpoint {
   /** Called after each commit. */
   committed(): void {
     this.#commits++;
+    if (this.newest?.kind === 'links') this.#replaced?.watch();
     this.#beginIfDue();
   }
 
@@ -239,6 +255,8 @@ export class Checkpoint {
     return this.alone(() => {
       const [before, beganAtBytes] = [this.newest, this.#options.logBytes()];
       return this.#run(request).finally(() => {
+        // After a failure, only further compactions bring the next try forward.
+        if (this.newest === before) this.#replaced?.reset();
         // Links pin the tables that are replaced while they are being taken, too.
         const isLinked = this.newest !== before && this.newest?.kind === 'links';
         this.#takenAtBytes = isLinked ? beganAtBytes : this.#options.logBytes();
@@ -316,6 +334,7 @@ export class Checkpoint {
     this.#closed = true;
     Atomics.store(this.stop, 0, 1);
     this.#pass?.end();
+    this.#replaced?.close();
     await this.#shedding;
     await this.#running;
   }
@@ -336,6 +355,13 @@ export class Checkpoint {
     return Math.max(spaceParts[kind] * this.#spaceLeft, spaceIntervalMin);
   }
 
+  /** Whether compactions have replaced too many tables of a linked snapshot. */
+  get #isOutdated(): boolean {
+    const { kind, bytes = 0 } = this.newest ?? {};
+    const most = Math.max(limits.replacedBytesMin, bytes / limits.replacedPartsPerState);
+    return kind === 'links' && (this.#replaced?.bytes ?? 0) >= most && this.mayCompact;
+  }
+
   get #isUnprotected(): boolean {
     return this.index < this.#shedIndex;
   }
@@ -353,8 +379,12 @@ export class Checkpoint {
     const { backend, write } = this.#options;
     const { stop } = this;
     const overdueBytes = this.logBytes + this.#interval() / 8;
+    const wasOutdated = this.#isOutdated;
+    this.#replaced?.reset();
     const isBlocking = (): boolean =>
       this.#isHurried ||
+      wasOutdated ||
+      this.#isOutdated ||
       this.logBytes > overdueBytes ||
       !this.mayCompact ||
       backend.computeQueued() > 0;

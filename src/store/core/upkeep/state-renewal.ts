@@ -193,7 +193,7 @@ export class StateRenewal {
   async #switchToNext(before = (): void => undefined): Promise<RenewedState> {
     const { backend, handle, control } = this.#deps;
     const [from, statePath] = [this.path, this.#nextPath];
-    const store = await backend.openReadHandle(statePath);
+    const store = await backend.openReadHandle(statePath, { hasGroups: true });
     const meta = await readStateMeta(store, backend.kernel.kernel);
     if (typeof meta === 'string' || meta.appliedIndex < control.appliedIndex) {
       await store.close();

@@ -6,14 +6,14 @@
  *   2  clean up   flush the memtable, and renew a linked snapshot
  *   3  snapshot   one that has the empty record, so that the sealed segments go
  *
- * A close holds the compactions meanwhile, and waits for `closeRestMs` at most.
+ * A close ends all compactions first, and waits for `closeRestMs` at most.
  *
  * These are the steps of a running store, so a crash or a deadline between any two loses nothing.
  * A log with a history is not sealed: the unused part of a segment would count as history.
  */
 import { harmless, MiB } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { pause, within } from '../../../runtime/io/index.js';
+import { within } from '../../../runtime/io/index.js';
 import { isShortOfSpace, type Log, spaceLevels } from '../../../storage/wal/index.js';
 import type { Backend } from '../backend/backend.js';
 import type { OpenState } from '../backend/open-state.js';
@@ -38,7 +38,6 @@ export interface StoreRestDeps {
 const longLogBytesMin = 2 * MiB;
 /** Two new copies of a state must free much more than they write. */
 const logPerCopiedByte = 4;
-const compactionPollMs = 5;
 
 export class StoreRest {
   readonly #deps: StoreRestDeps;
@@ -70,25 +69,18 @@ export class StoreRest {
   }
 
   async #restForClose(): Promise<void> {
-    const { log, firstSequence, checkpoint, history } = this.#deps;
+    const { log, firstSequence, state, checkpoint, history } = this.#deps;
     // A store that misses the deadline must not try again after each of a few writes.
     const isBrief = log.appendedBytes < MiB && (await log.status()).sequence === firstSequence;
     if (isBrief || !this.#hasRoom) return;
     history.release();
     checkpoint.hurry();
-    await this.#holdCompactions();
     if (this.#isLate) return;
+    // The new snapshot would keep every table that a compaction replaces after it.
+    this.#isHolding = true;
+    state.store.tables?.holdCompactions();
     const stateBytes = await this.cleanUp(() => false);
     if (!this.#isLate) await log.rest(stateBytes);
-  }
-
-  /** The new snapshot would keep every table that a compaction replaces after it. */
-  async #holdCompactions(): Promise<void> {
-    const { backend, state } = this.#deps;
-    this.#isHolding = true;
-    while (!this.#isLate && state.store.tables?.holdCompactions()) {
-      await pause(backend.timers, compactionPollMs);
-    }
   }
 
   async #cleanUp(isPaused: () => boolean): Promise<number> {

@@ -9,7 +9,7 @@ import {
   Checkpoint,
   type CheckpointOptions,
 } from '../../../../src/store/core/upkeep/checkpoint.js';
-import { ManualClock } from '../../../doubles/index.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
 interface World {
   readonly checkpoint: Checkpoint;
@@ -34,7 +34,7 @@ function world(overrides: Partial<CheckpointOptions> = {}): World {
   const runtime = { clock: nodeClock(), timers: nodeTimers(), keepAlive: keepProcessAlive };
   const [clock, background] = [new ManualClock(), new BackgroundScheduler(runtime)];
   const checkpoint = new Checkpoint({
-    backend: { ...runtime, clock, background, computeQueued: () => 0 },
+    backend: { ...runtime, clock, timers: memoryTimers(clock), background, computeQueued: () => 0 },
     snapshotLogBytes: 1000,
     snapshots: [],
     loggedBytes: 0,
@@ -311,6 +311,54 @@ test('a pause renews links that keep a 64th of the state, in tables and log', as
   }
 });
 
+test('links follow the compactions that replace a sixteenth of the state', async () => {
+  const rows = [
+    { kind: 'links', bytes: GiB, counts: [64 * MiB], snapshots: 1 },
+    { kind: 'links', bytes: GiB, counts: [63 * MiB], snapshots: 0 },
+    { kind: 'links', bytes: GiB, counts: [40 * MiB, 80 * MiB, 120 * MiB, 160 * MiB], snapshots: 2 },
+    // The state was reopened, and counts from 0 again.
+    { kind: 'links', bytes: GiB, counts: [40 * MiB, 30 * MiB], snapshots: 1 },
+    { kind: 'links', bytes: 32 * MiB, counts: [15 * MiB], snapshots: 0 },
+    { kind: 'links', bytes: GiB, counts: [GiB], spaceLeft: 0, snapshots: 0 },
+    { kind: 'copy', bytes: MiB, counts: [GiB], snapshots: 0 },
+  ] as const;
+  for (const row of rows) {
+    const { kind, bytes } = row;
+    let [counter, snapshots] = [0, 0];
+    const { checkpoint, clock, steps } = world({
+      snapshots: [{ kind, index: 1, bytes }],
+      replacedBytes: () => counter,
+      spaceLeft: () => ('spaceLeft' in row ? row.spaceLeft : GiB),
+      write: async () => ({ kind, index: 2 + snapshots++, bytes }),
+    });
+    checkpoint.committed();
+    // Compactions go on after the last commit.
+    for (counter of row.counts) {
+      clock.advance(limits.pauseMs / 2);
+      await settled(steps);
+    }
+    assert.is(snapshots, row.snapshots, JSON.stringify(row));
+    clock.advance(limits.pauseMs);
+    assert.is(clock.nextAlarmMs(), null, 'an idle store polls nothing');
+  }
+});
+
+test('links that fail are tried again after more compactions, not at each poll', async () => {
+  let counter = 64 * MiB;
+  const it = world({
+    snapshots: [{ kind: 'links', index: 1, bytes: GiB }],
+    replacedBytes: () => counter,
+  });
+  it.failAt = 'applied';
+  it.checkpoint.committed();
+  for (const added of [0, 0, MiB, 64 * MiB]) {
+    counter += added;
+    it.clock.advance(500);
+    await settled(it.steps);
+  }
+  assert.equal(it.steps, ['applied', 'applied']);
+});
+
 test('a snapshot yields to calls, unless the disk is full or other tasks wait', async () => {
   const rows = [
     { spaceLeft: GiB, queued: 0, yields: true },
@@ -330,6 +378,7 @@ test('a snapshot yields to calls, unless the disk is full or other tasks wait', 
       backend: {
         background,
         clock: nodeClock(),
+        timers: nodeTimers(),
         keepAlive: keepProcessAlive,
         computeQueued: () => queued,
       },
