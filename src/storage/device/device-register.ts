@@ -21,7 +21,7 @@ import {
 } from './device-recognition.js';
 import type { DeviceSetDeps } from './device-set-deps.js';
 import { healthy } from './device-state.js';
-import type { DeviceRole, DeviceRow, DeviceTable } from './device-table.js';
+import { type DeviceRole, type DeviceRow, type DeviceTable, encodeTable } from './device-table.js';
 import type { ProbeResult } from './device-tasks.js';
 import type { FragmentIndex } from './fragment-index.js';
 import { whyNotOwn } from './recognition.js';
@@ -171,6 +171,12 @@ export class DeviceRegister {
     return this.ownership.renew(this.#listed, () => this.writeTable());
   }
 
+  /** Whether a write of the table would store the same as `stored`. */
+  hasTable(stored: DeviceTable): boolean {
+    const { kernel } = this.#deps;
+    return isSame(encodeTable(kernel, this.#nextTable()), encodeTable(kernel, stored));
+  }
+
   /** Makes the table durable; null, or the error. */
   writeTable(): Promise<ThemisError | null> {
     return this.#tableWrites.take(() => this.#writeTableNow());
@@ -262,9 +268,7 @@ export class DeviceRegister {
     return { number, role, isRebuilding, generation, ownerSequence, deviceId, path };
   }
 
-  async #writeTableNow(): Promise<ThemisError | null> {
-    const { threads, directory: path, clusterId, kernelName: kernel } = this.#deps;
-    const setting = { path, clusterId, deviceId: new Uint8Array(idBytes), kernel };
+  #nextTable(): DeviceTable {
     const rows = [...this.#devices.values()].flatMap((device) => {
       return this.#rowOf(device, device.state === 'rebuilding' || device.state === 'failed') ?? [];
     });
@@ -272,7 +276,13 @@ export class DeviceRegister {
     const kept = this.#replaced.filter((old) =>
       rows.every(({ path: at, deviceId }) => at !== old.path && !isSame(deviceId, old.deviceId)),
     );
-    this.#table = { ...this.#table, rows: [...rows, ...kept] };
+    return { ...this.#table, rows: [...rows, ...kept] };
+  }
+
+  async #writeTableNow(): Promise<ThemisError | null> {
+    const { threads, directory: path, clusterId, kernelName: kernel } = this.#deps;
+    const setting = { path, clusterId, deviceId: new Uint8Array(idBytes), kernel };
+    this.#table = this.#nextTable();
     try {
       await threads.run('write-table', {
         setting,

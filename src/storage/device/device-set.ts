@@ -379,7 +379,8 @@ export class DeviceSet {
     const generations = known.map(({ identity }) => identity?.generation ?? 0);
     register.generation = Math.max(register.generation, ...generations);
     await register.initialize();
-    const fault = await register.renewOwnership();
+    const isCurrent = table !== null && !register.ownership.isRenewable && register.hasTable(table);
+    const fault = isCurrent ? null : await register.renewOwnership();
     if (table === null && fault === null) {
       // The first large value is written only after the table.
       const kind = this.#index.blobMax() > 0 ? 'device' : 'crash';

@@ -48,6 +48,7 @@ export {
   type WrittenFragment,
 } from './fragment-reader.js';
 export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';
+export { withLightOpen } from './light-open.js';
 export { type OwnerFiles, readOwner, writeOwner } from './owner-record.js';
 export { namesAnother, notOwner, takeOverCommand } from './owner-verdict.js';
 export { recognizeFolder, whyNotOwn } from './recognition.js';

@@ -76,15 +76,18 @@ testAddon("the log's thread recovers a log that was not closed", async () => {
   assert.ok(threadsOf(folder, `assert.equal(await db.get('last'), '1')`) > 0);
 });
 
-testAddon('large values that are not used cost one thread', async () => {
+testAddon('large values that are not used cost no thread', async () => {
   const folder = await closedStore();
   threadsOf(folder, `await db.put('large', filler + filler)`);
-  // On a slow host the survey begins before the close.
+  // On a slow host the devices are probed before the close.
   const read = `assert.equal(await db.get('key'), 'value');
     await db.close();
-    if (performance.now() > ${limits.auditDelayMs}) threads = Math.min(threads, 1)`;
-  assert.is(threadsOf(folder, read), 1);
+    if (performance.now() > ${limits.deviceWatchMs}) threads = 0`;
+  assert.is(threadsOf(folder, read), 0);
   threadsOf(folder, `assert.equal(db.getSync('large'), filler + filler)`);
+  // A volume that was being filled has no index, and is scanned in a thread.
+  threadsOf(folder, `await db.put('last', filler + filler); process.exit()`);
+  threadsOf(folder, `assert.equal(db.getSync('last'), filler + filler)`);
 });
 
 test('a snapshot keeps its values while the state moves, until it is closed', async () => {

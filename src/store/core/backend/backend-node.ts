@@ -40,7 +40,11 @@ import {
   workerUrls,
 } from '../../../runtime/pool/index.js';
 import type { BlobReply } from '../../../storage/blob/index.js';
-import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
+import {
+  type DeviceThreads,
+  SharedDeviceThreads,
+  withLightOpen,
+} from '../../../storage/device/index.js';
 import { classicLevel, openLevelStore, withTimedReads } from '../../../storage/state/index.js';
 import { tableFiles } from '../../../storage/tables/index.js';
 import {
@@ -138,16 +142,18 @@ export function keepLevelDbLoaded(kernel: string | undefined): void {
 export function createNodeBackend(options: NodeBackendOptions): Backend {
   const { kernel, shared: threads } = options;
   keepLevelDbLoaded(kernel);
-  const isAlone = threads === undefined;
   const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
   const background = threads?.background ?? createScheduler();
   const preparation = createPreparationPool(background);
-  const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
+  const logs = new LogStarter({ kernel, isNode: !!threads, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
   const states = new StateStarter(kernel, threads?.opening ?? { usesStateThread: true });
   /** Whether the store opens on the event loop. */
   let isLight: boolean | undefined;
+  let dataFolder: string | undefined;
   const fileSystem = loadFileSystem(kernel);
+  const files = { fileSystem, kernel: loadKernel({ force: kernel }).kernel };
+  const isInside = (path: string) => isLight === true && path.startsWith(`${dataFolder}/`);
   const events = options.events ?? new EventLog(nodeClock());
   const runtime = nodeRuntime();
   const disk = new DiskMeter(runtime.timers);
@@ -159,7 +165,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     events,
     background,
     kernel: loadKernel({ force: kernel }),
-    ...blobDepsOf(options, compute, devices),
+    ...blobDepsOf(options, compute, withLightOpen(devices, files, isInside)),
     blobClasses: () => import('./blob-classes.js'),
     // A short program then starts no compute thread.
     surveyDelayMs: limits.auditDelayMs,
@@ -170,6 +176,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     lock: (directory) =>
       lockThen(directory, kernel, () => {
         // The first lock is that of the data folder.
+        dataFolder ??= directory;
         isLight ??= warmThreads(directory, options, { logs, states });
       }),
     warmNodeLog: (directory) => logs.warmAlone(directory),
@@ -197,7 +204,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       states.close();
       logs.leave();
       await preparation.close();
-      if (isAlone) await compute.close();
+      if (threads === undefined) await compute.close();
       await devices.close();
     },
   };
