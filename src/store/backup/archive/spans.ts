@@ -135,7 +135,9 @@ export function spanAt(
   const texts = spans
     .slice(-5)
     .map(({ fromMs, toMs }) => `${timeText(fromMs)} to ${timeText(toMs)}`);
-  const none = 'no complete base, so nothing can be restored; a new store needs an empty archive';
+  const none =
+    'no complete base, so nothing can be restored: its first is unfinished, or the branch has ' +
+    'expired. A new store needs an empty archive';
   const has = `It has ${texts.join(', ') || none}.`;
   if (damage !== null)
     throw new ThemisError(damage.code, `${damage.message} ${has} ${newBaseAdvice}`);

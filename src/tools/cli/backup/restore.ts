@@ -1,6 +1,6 @@
 /** themis restore <backup>, into a new folder or into a cluster. */
 
-import { type RestoreOptions, restore } from '../../../api/database/index.js';
+import { type RestoreOptions, restore, type Themis } from '../../../api/database/index.js';
 import { ThemisError, usageError } from '../../../runtime/base/index.js';
 import { archiveOptionNames } from '../../../runtime/config/index.js';
 import { giveToOwner } from '../../../runtime/io/index.js';
@@ -41,8 +41,10 @@ async function restoreInto(
 ): Promise<BackupReport> {
   const context = withoutOwnArchive(given, isLive);
   if (isLive || endpointsOf(context) !== null) {
-    const report = await withStore(context, (db) => work(db, options), { restoring: true });
-    if (endpointsOf(context) === null) await giveToOwner(storeFolder(context));
+    const isReading = context.settings.isOn('dryRun');
+    const use = (db: Themis) => work(db, options);
+    const report = await withStore(context, use, { restoring: true, isReading });
+    if (endpointsOf(context) === null && !isReading) await giveToOwner(storeFolder(context));
     return report;
   }
   return work(storeFolder(context), { ...options, store: engineOptions(context.settings) });

@@ -217,12 +217,23 @@ async function opened(
   const { environment, settings } = context;
   const options = { ...engineOptions(settings), ...sublevelOf(context) };
   try {
-    return await environment.openStore(folder, { ...options, createIfMissing });
+    const store = await environment.openStore(folder, { ...options, createIfMissing });
+    if (settings.source('archive') === null) await noteUnshipped(context, folder);
+    return store;
   } catch (error) {
     const isUnwritable = isThemisError(error) && unwritable.has(codeOf(error.cause));
     if (createIfMissing || !isUnwritable) throw error;
     return openedToRead(context, folder);
   }
+}
+
+/** The folder names its archive, but has neither the credentials nor the key. */
+async function noteUnshipped({ terminal }: CommandContext, folder: string): Promise<void> {
+  const { ArchiveNote } = await import('../../../store/core/folder/archive-note.js');
+  const archive = new ArchiveNote(folder).read();
+  if (archive === null) return;
+  const when = 'at the next open of the store; to ship them now, give --archive';
+  terminal.note(`note: the archive ${archive} gets the changes of this command ${when}\n`);
 }
 
 /** A reader ships nothing, though its variables or its file of settings may name an archive. */

@@ -1,6 +1,6 @@
 /** Of several copies of a store, each continuation is archived in a branch of its own. */
 // long: each case archives a store and its copies
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
@@ -331,6 +331,22 @@ test('a recovered copy replaces no store that has run since the recovery', () =>
     assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
   }));
 
+function changeTimesBelow(folder: string) {
+  const files = readdirSync(folder, { recursive: true, withFileTypes: true });
+  const paths = files.filter((one) => one.isFile()).map((one) => `${one.parentPath}/${one.name}`);
+  return Object.fromEntries(paths.map((path) => [path, statSync(path).mtimeMs]));
+}
+
+test('a command that writes without the archive of its store says so', () =>
+  inFolder(async (at) => {
+    await (await open(at('db'), optionsFor({ archive: at('archive') }))).close();
+    const put = (...flags: string[]) =>
+      runCli(['put', 'n', '1', '--dir', 'db', ...flags], { cwd: at('') });
+    assert.match((await put()).err, /gets the changes of this command/);
+    assert.is((await put('--archive', at('archive'))).err, '');
+    assert.equal(await stateAt(at('archive'), null), { n: '1' });
+  }));
+
 test('a prefix comes only from the past of its store, unless the branch is named', () =>
   inFolder(async (at) => {
     const write = async (folder: string, values: string, archive?: string) => {
@@ -349,7 +365,9 @@ test('a prefix comes only from the past of its store, unless the branch is named
     await write('copy', '2', at('archive'));
     rmSync(at('db/archive.json'));
     await write('db', '3456789');
+    const before = changeTimesBelow(at('copy'));
     assert.match(await restoreInto('copy'), 'dry run');
+    assert.equal(changeTimesBelow(at('copy')), before, 'a dry run only reads');
     assert.match(await restoreInto('db'), 'is not in the past');
     assert.match(await restoreInto('db', '--branch', 'main'), 'dry run');
   }));

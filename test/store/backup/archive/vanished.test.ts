@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.js';
 import { startNode } from '../../../../src/api/server/index.js';
-import { messageOf } from '../../../../src/runtime/base/index.js';
+import { codeOf, messageOf } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
 import {
@@ -177,6 +177,27 @@ for (const later of ['', '2']) {
       assert.equal(await stateAt(archive, null), { n: '1' });
     }));
 }
+
+test('a handle of a shared folder closes only once the owner has shipped its writes', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const options = optionsFor({ shared: true, archive, onEvent: () => undefined });
+    await using _owner = await open(at('db'), options);
+    const [first, second] = [await open(at('db'), options), await open(at('db'), options)];
+    const reader = await open(at('db'), { ...options, readOnly: true });
+    await first.put('n', '1');
+    await first.close();
+    assert.equal(await stateAt(archive, null), { n: '1' });
+
+    renameSync(archive, at('unmounted'));
+    await second.put('n', '2');
+    assert.is(await codeFrom(second.close()), 'THEMIS_ARCHIVE_UNAVAILABLE');
+    await reader.close();
+    renameSync(at('unmounted'), archive);
+    // A handle that is refused again has waited for the owner's next attempt.
+    while ((await second.close().catch(codeOf)) === 'THEMIS_ARCHIVE_UNAVAILABLE');
+    assert.equal(await stateAt(archive, null), { n: '2' });
+  }));
 
 for (const layout of [{}, { replicas: 3, shards: 1 }, { shared: true }]) {
   test(`a store remembers its archive, and its copy does not, ${JSON.stringify(layout)}`, () =>
