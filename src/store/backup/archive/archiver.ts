@@ -230,9 +230,8 @@ export class Archiver implements RunningArchive {
     const { earliestMs, archivedMs, baseMs, lagMs } = writer;
     const isFirst = this.#known.archivedMs === null && archivedMs !== null;
     // Nodes may reach one archive by several paths. A node with a note may be moving to another.
-    if (isFirst && (writer.location === this.#access.location || !this.#note?.read())) {
-      void this.#remember();
-    }
+    if (isFirst && writer.location === this.#access.location) void this.#remember();
+    else if (isFirst && !this.#note?.read()) void this.#remember(true);
     this.#known = { earliestMs, archivedMs, baseMs };
     this.#safeMs = archivedMs === null ? null : reportedMs - lagMs;
   }
@@ -467,10 +466,10 @@ export class Archiver implements RunningArchive {
     );
   }
 
-  async #remember(): Promise<void> {
+  async #remember(isAssumed?: true): Promise<void> {
     const { location } = this.#access;
-    if (this.#note?.read() === location) return;
-    await this.#note?.write(location).catch(harmless('the next start writes the note'));
+    if (this.#note?.confirms(location)) return;
+    await this.#note?.write(location, isAssumed).catch(harmless('the next start writes the note'));
   }
 
   #succeeded(writer: ArchiveWriter | null, cutMs: number): void {
@@ -563,7 +562,7 @@ export class Archiver implements RunningArchive {
   /** Creates the archive on first use only: where it has been, its drive may just be unmounted. */
   async #open(): Promise<ArchiveObjects> {
     const { location } = this.#access;
-    const isNew = this.#archive === null && this.#note?.read() !== location;
+    const isNew = this.#archive === null && !this.#note?.mayName(location);
     const found = await ArchiveObjects[isNew ? 'findOrCreate' : 'find'](this.#access);
     this.#archive ??= found;
     if (found !== null && found.id === this.#archive?.id) return this.#archive;

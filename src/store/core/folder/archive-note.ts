@@ -1,9 +1,10 @@
 /**
  * The note by which the folder of a store or node remembers its archive:
  *
- *   archive.json   { folder, archive }
+ *   archive.json   { folder, archive, isAssumed? }
  *
  * `folder` is the path that the note was written under, so the note does not bind a copy.
+ * `isAssumed`: the node has only seen that another node ships, to a location of another name.
  */
 import { invalid } from '../../../runtime/base/index.js';
 import {
@@ -31,6 +32,17 @@ export class ArchiveNote {
     return note?.isOwn ? note.archive : null;
   }
 
+  /** Whether the archive is known to have been at this location. */
+  confirms(location: string): boolean {
+    return this.read() === location && !this.#parsed()?.isAssumed;
+  }
+
+  /** Whether the archive may have been at this location, so that an empty place is an outage. */
+  mayName(location: string): boolean {
+    const note = this.#parsed();
+    return note?.isOwn === true && (note.archive === location || note.isAssumed);
+  }
+
   /** Whether the folder was copied or moved since it last ran with an archive. */
   isCopied(): boolean {
     return this.#parsed()?.isOwn === false;
@@ -40,15 +52,16 @@ export class ArchiveNote {
     const bytes = unlessRefused(() => readSmallFile(nodeFileSystem(), this.path));
     if (bytes === null) return null;
     try {
-      const { folder, archive } = JSON.parse(bytes.toString());
-      return { isOwn: folder === canonicalPath(this.#folder), archive: String(archive) };
+      const { folder, archive, isAssumed } = JSON.parse(bytes.toString());
+      const isOwn = folder === canonicalPath(this.#folder);
+      return { isOwn, archive: String(archive), isAssumed: isAssumed === true };
     } catch {
       return null;
     }
   }
 
-  write(archive: string): Promise<void> {
-    const text = JSON.stringify({ folder: canonicalPath(this.#folder), archive });
+  write(archive: string, isAssumed?: true): Promise<void> {
+    const text = JSON.stringify({ folder: canonicalPath(this.#folder), archive, isAssumed });
     return nodeBackgroundFiles().replace(this.path, Buffer.from(`${text}\n`));
   }
 }

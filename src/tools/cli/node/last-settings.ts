@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import type { NodeOptions } from '../../../cluster/member/index.js';
 import { readNodeFile } from '../../../cluster/replica/index.js';
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { invalid, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
-import { areCopies } from '../../../store/core/index.js';
+import { ArchiveNote, areCopies } from '../../../store/core/index.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
 
@@ -75,6 +75,17 @@ export function refuseCopyBeside(fileSystem: FileSystem, start: NodeOptions): vo
     'To make a cluster of its own, run "themis cluster recover" on this copy alone. ' +
     'To move the node, remove or rename the original folder first.';
   throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
+}
+
+/** A rehearsal with the archive of its original would pass for the successor of the real cluster. */
+export function refuseInheritedArchive(directory: string, settings: Settings): void {
+  const isSaved = settings.place('archive') === settingsPath(directory);
+  if (!isSaved || !new ArchiveNote(directory).isCopied()) return;
+  const archive = settings.text('archive');
+  throw invalid(
+    `${directory} was copied or moved, and its settings name the archive ${archive}. For a ` +
+      `rehearsal, give --archive ''. If it replaces its original, give --archive ${archive}.`,
+  );
 }
 
 /** Saves the `moved` addresses, if the folder has saved settings with different ones. */

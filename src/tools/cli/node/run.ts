@@ -25,7 +25,12 @@ import { untilSignal } from '../common/with-store.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { failoverOptions } from './failover-flags.js';
-import { keepMove, keepSettings, refuseCopyBeside } from './last-settings.js';
+import {
+  keepMove,
+  keepSettings,
+  refuseCopyBeside,
+  refuseInheritedArchive,
+} from './last-settings.js';
 import { httpAddress, nodeOptions } from './options.js';
 import { type ServiceManager, serviceManager } from './service-manager.js';
 
@@ -43,6 +48,7 @@ export async function run(context: CommandContext): Promise<void> {
   const onEvent = (event: ThemisEvent): void => reportEvent(report, event);
   const options = { ...nodeOptions(context), callFailed, onEvent };
   refuseCopyBeside(environment.fileSystem, options);
+  refuseInheritedArchive(options.directory, settings);
   const address = httpAddress(context);
   const drainMs = must(settings.number('drainSeconds'), '--drain-seconds has a default') * 1000;
   const asked = untilSignal(context.signal).then(() => {

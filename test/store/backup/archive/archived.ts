@@ -74,7 +74,7 @@ export class Stepped {
     { objects, isEmbedded, ...archive }: SteppedOptions,
     options: ThemisOptions = {},
     nowMs = Date.now(),
-    term = 0,
+    term: number | null = 0,
   ): Promise<Stepped> {
     const time = { nowMs, wrongMs: 0, tick: (): void => undefined, holds: new Set() };
     const every = (_: number, tick: () => void) => {

@@ -184,7 +184,7 @@ test('a handle of a shared folder closes only once the owner has shipped its wri
     const options = optionsFor({ shared: true, archive, onEvent: () => undefined });
     await using _owner = await open(at('db'), options);
     const [first, second] = [await open(at('db'), options), await open(at('db'), options)];
-    const reader = await open(at('db'), { ...options, readOnly: true });
+    const reader = await open(at('db'), { shared: true, readOnly: true });
     await first.put('n', '1');
     await first.close();
     assert.equal(await stateAt(archive, null), { n: '1' });
@@ -221,6 +221,20 @@ for (const layout of [{}, { replicas: 3, shards: 1 }, { shared: true }]) {
       await write('db', plain);
     }));
 }
+
+test('a node that had a wrong path begins no archive at the right one, if that is empty', () =>
+  inFolder(async (at) => {
+    const writer = await written(at('db'), at('archive'));
+    const replaced = await Stepped.open(at('new'), { archive: at('typo') }, {}, Date.now(), null);
+    replaced.archiver.observe([{ phase: 'ready', archive: writer.archiver.status() }]);
+    while (!existsSync(at('new/archive.json'))) await setTimeout(10);
+    await Promise.all([writer.close(), replaced.close()]);
+    renameSync(at('archive'), at('unmounted'));
+    const leader = await Stepped.open(at('new'), { archive: at('archive') });
+    assert.match(leader.archiver.status().problem ?? '', 'it has disappeared');
+    await leader.close();
+    assert.not(existsSync(at('archive')));
+  }));
 
 test('a node does not start without the archive that it has had', () =>
   inFolder(async (at) => {

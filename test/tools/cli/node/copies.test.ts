@@ -1,11 +1,12 @@
 /** The copy of a node's folder, beside its original. */
 // real-time: real nodes write the folder, and a command recovers its copy
-import { cpSync, renameSync } from 'node:fs';
+import { cpSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startNode } from '../../../../src/index.js';
 import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
+import { ArchiveNote } from '../../../../src/store/core/index.js';
 import { keepSettings, refuseCopyBeside } from '../../../../src/tools/cli/node/last-settings.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { hasCode } from '../../../fixtures/failures.js';
@@ -47,6 +48,24 @@ test('a copy gets another address only once it is recovered, or its original is 
   assert.not.throws(() => start('recovered'));
   renameSync(directory, join(root, 'gone'));
   assert.not.throws(() => start('copy'));
+});
+
+test('a copy does not start with the archive that only its saved settings name', async () => {
+  const root = temporaryFolder();
+  const [directory, archive] = [join(root, 'original'), join(root, 'archive')];
+  mkdirSync(directory);
+  await new ArchiveNote(directory).write(archive);
+  keepSettings(nodeFileSystem(), directory, { dir: directory, archive, insecure: true });
+  cpSync(directory, join(root, 'copy'), { recursive: true });
+  // The wrong address ends a start that passes the check.
+  const start = async (...words: string[]) => {
+    return (await runCli(['node', '--http', 'nowhere', ...words], { cwd: root })).err;
+  };
+  assert.match(await start('--dir', 'copy'), /was copied or moved/);
+  assert.match(await start('--dir', 'original'), /--http/);
+  for (const given of ['', archive]) {
+    assert.match(await start('--dir', 'copy', '--archive', given), /--http/);
+  }
 });
 
 test.run();
