@@ -339,7 +339,7 @@ function changeTimesBelow(folder: string) {
 
 test('a command that writes without the archive of its store says so', () =>
   inFolder(async (at) => {
-    await (await open(at('db'), optionsFor({ archive: at('archive') }))).close();
+    await (await open(at('db'), { archive: at('archive'), segmentBytes: 8 * MiB })).close();
     const put = (...flags: string[]) =>
       runCli(['put', 'n', '1', '--dir', 'db', ...flags], { cwd: at('') });
     assert.match((await put()).err, /gets the changes of this command/);
