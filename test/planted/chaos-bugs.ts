@@ -15,6 +15,30 @@ export interface ChaosBug extends Edit {
 
 const durability: readonly ChaosBug[] = [
   {
+    name: 'chaos: a read waits for a hung device',
+    file: 'src/cluster/replica/values/stripe-gathering.js',
+    find: 'late.add(node);',
+    replace: ';',
+    words: 'disk-unreadable --workloads registers',
+    checks: ['scenario'],
+  },
+  {
+    name: 'chaos: each repeated join replaces its node again',
+    file: 'src/cluster/member/directory/directory-leader.js',
+    find: 'node.joinId === joinId',
+    replace: 'false',
+    words: 'disk-slow-join --workloads registers',
+    checks: ['scenario'],
+  },
+  {
+    name: 'chaos: an increment replaces the expiry of its counter',
+    file: 'src/store/writes/increment.js',
+    find: 'addsExpiry && storedExpiresMs === undefined',
+    replace: 'addsExpiry',
+    words: 'no-faults --workloads counters',
+    checks: ['counters'],
+  },
+  {
     name: 'chaos: a leader commits alone',
     file: 'src/protocols/consensus/leadership.js',
     find: 'index = reachedBy(quorumOf(membership),',
@@ -83,6 +107,30 @@ const durability: readonly ChaosBug[] = [
 ];
 
 const transactions: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a silent witness counts as a vote',
+    file: 'src/cluster/router/witnessed-reads.js',
+    find: 'if (voter === undefined || answer === null)',
+    replace: 'if (answer === null) return true; if (voter === undefined)',
+    words: 'deposed-leader-read --workloads registers',
+    checks: ['registers'],
+  },
+  {
+    name: 'chaos: an increment passes the lock of a prepared transaction',
+    file: 'src/protocols/transaction/common/key-locks.js',
+    find: 'get areHeld() {',
+    replace: 'get areHeld() { return false;',
+    words: 'delay --workloads counters --protocol two-phase',
+    checks: ['counters'],
+  },
+  {
+    name: 'chaos: a transaction whose answer was lost runs again',
+    file: 'src/cluster/router/commit-outcome.js',
+    find: 'return outcome.failure;',
+    replace: 'return outcome.failure ?? notWritten(error);',
+    words: 'connection-resets --workloads counters',
+    checks: ['counters'],
+  },
   {
     name: 'chaos: a commit validates nothing that it read',
     file: 'src/protocols/transaction/common/recent-writes.js',

@@ -21,7 +21,9 @@ import { SystemError } from '../system-error.js';
 
 export type InjectedDisk =
   | { readonly kind: 'working' | 'hung' | 'full' | 'broken' }
-  /** Each write and each sync takes so much longer. */
+  /** Reads of large values do not return. */
+  | { readonly kind: 'unreadable' }
+  /** Each write, each sync and each open in the background takes so much longer. */
   | { readonly kind: 'slow'; readonly ms: number }
   /**
    * Writes of the log stay in the process until their sync has taken `ms`, so a kill drops them.
@@ -59,6 +61,7 @@ export function injectFaults(file: string): void {
   injectIntoLog(() => current().disk);
   injectIntoFiles(() => current().disk);
   injectIntoSpace(() => current().disk);
+  injectIntoReads(() => current().disk);
   syncBuiltinESMExports();
   if (!isMainThread) return;
   takeDetours(current().detours);
@@ -152,8 +155,28 @@ function injectIntoFiles(disk: () => InjectedDisk): void {
   const { open } = fs.promises;
   fs.promises.open = async (...words) => {
     while (disk().kind === 'hung') await new Promise((resolve) => setTimeout(resolve, rereadMs));
+    const state = disk();
+    if (state.kind === 'slow') await new Promise((resolve) => setTimeout(resolve, state.ms));
     return open(...words);
   };
+}
+
+function injectIntoReads(disk: () => InjectedDisk): void {
+  const { openSync } = fs;
+  /** By descriptor; a number that is used again replaces its entry. */
+  const isOfDevice: boolean[] = [];
+  fs.openSync = (path, flags, mode) => {
+    const descriptor = openSync(path, flags, mode);
+    isOfDevice[descriptor] = /device-\d+/.test(`${path}`);
+    return descriptor;
+  };
+  for (const name of ['readSync', 'readvSync'] as const) {
+    const real = fs[name];
+    Reflect.set(fs, name, (descriptor: number, ...rest: unknown[]) => {
+      while (isOfDevice[descriptor] && disk().kind === 'unreadable') block(rereadMs);
+      return Reflect.apply(real, fs, [descriptor, ...rest]);
+    });
+  }
 }
 
 /** `rest` follows the descriptor in a call of FileHandle: of write, of writev, or of a sync. */

@@ -131,18 +131,23 @@ async function killLeaseLeader(stage: Stage): Promise<void> {
 
 /**
  * The other nodes see the connections of a leader close, replace it at once, and take writes. The
- * leader sees only silence, and two clients that reach no other node read and write there.
+ * leader sees only silence, and two clients that reach no other node read and write there. They
+ * begin with gets for which they have witnesses, which are now silent.
  */
 async function readAtDeposedLeader(stage: Stage): Promise<void> {
   const { cluster, clients, site } = stage;
   const [informed, { role, host, peers }] = [stage.client(), await stage.leader()];
   const misled = clientHosts.filter((client) => client !== informed);
   await clients.rest(misled);
+  cluster.links.disturb(founders, founders, { delayMs: commitDelayMs });
+  await Promise.all(misled.map((client) => clients.aim(client, 'witnesses')));
+  cluster.links.heal();
   await stage.act(`depose ${role} unnoticed, and call it`, [host, ...misled], async () => {
     const noticedMs = machineMs() + electionTimeoutMs;
     cluster.links.cut(misled, peers);
     cluster.links.hangUp([...peers, informed], [host]);
     await clients.aim(informed, 'writes');
+    await Promise.all(misled.map((client) => clients.aim(client, 'gets')));
     const cease = await makeEveryCall(stage, misled);
     await site.sleep(deliveryMs).finally(cease);
     const isHit = machineMs() < noticedMs;
@@ -245,7 +250,7 @@ export const aimedScenarios: readonly ChaosScenario[] = [
     round: readAtDeposedLeader,
     needs: 'registers',
     aim: { what: 'reads at a deposed leader', needed: 2 },
-    probes: ['uncommitted entries replaced'],
+    probes: ['uncommitted entries replaced', 'witnessed read repeated'],
   },
   {
     name: 'power-cut',

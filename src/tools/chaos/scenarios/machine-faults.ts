@@ -1,13 +1,18 @@
 /** Scenarios in which clocks step, and disks are slow, full, broken or lost. */
 
+import { limits } from '../../../runtime/config/index.js';
 import type { InjectedDisk } from '../../../runtime/io/index.js';
 import { clientHosts } from '../rig/clients.js';
-import { founders } from '../rig/own-cluster.js';
+import { founders, numberOfNode } from '../rig/own-cluster.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
 /** Below five minutes, the time by which certificates are backdated. */
 const clockStepsSeconds = [3, 45, 240];
 const slowDiskMs = 400;
+/** The steps of a join then outlast its deadline together, and no single step deposes a leader. */
+const joinDiskMs = 900;
+/** Puts take the nodes in rotation, so each node is the first source of some of these values. */
+const largeValues = 9;
 /** These stand for 16 MiB of puts. Leaders have then truncated their logs, and must send a copy. */
 const overwriteRecords = 140;
 
@@ -43,6 +48,60 @@ function atLeadersDisk(verb: string, disk: InjectedDisk) {
 }
 
 export const hangDisk = atLeadersDisk('hang', { kind: 'hung' });
+
+/** Gets must pass the node, and health must name it. */
+async function hangReads(stage: Stage): Promise<void> {
+  const { site, deps } = stage;
+  const { role, host } = await stage.leader();
+  const large = deps.place.db.sublevel(`${deps.place.name}-large`);
+  const keys = Array.from({ length: largeValues }, (_, at) => `{large}/${at}`);
+  const value = 'v'.repeat(limits.clusterInlineBytesMax + 1);
+  for (const key of keys) await site.retried('a large value is put', () => large.put(key, value));
+  await stage.act(`hang the reads of large values at ${role}`, [host], async () => {
+    const mend = withDisks(stage, [host], { kind: 'unreadable' });
+    let read = 0;
+    const gets = keys.map(async (key) => {
+      const found = await site.retried('a large value is read', () => large.get(key));
+      if (found === value) read++;
+    });
+    const isRead = stage.soon(() => read === keys.length);
+    const isNamed = stage.soon(async () => {
+      const { findings } = await deps.place.db.health();
+      return findings.some((text) => text.startsWith(`Node ${numberOfNode(host)}: its disk hangs`));
+    });
+    const [hasPassed, isHit] = await Promise.all([isRead, isNamed]).finally(mend);
+    stage.expect(hasPassed, `Gets of large values waited for the disk of ${host}.`);
+    stage.shot(() => isHit);
+    await Promise.all(gets);
+  });
+  // The run's last check expects only the keys of its clients.
+  await site.retried('the large values are deleted', () => large.clear());
+}
+
+/** The one start must count as one replacement, however often the node repeats its join. */
+async function joinBesideSlowDisks(stage: Stage): Promise<void> {
+  const { cluster, site, deps } = stage;
+  const host = stage.pick((await stage.leader(0)).peers);
+  const incarnation = async (): Promise<number> => {
+    const { nodes } = await site.retried('the nodes are listed', () => deps.place.db.health());
+    return nodes.find(({ node }) => node === numberOfNode(host))?.incarnation ?? 0;
+  };
+  const before = await incarnation();
+  await stage.act(`replace ${host} beside slow disks`, founders, async () => {
+    await cluster.end([host], 'SIGKILL');
+    await cluster.replaceFolder(host, null);
+    const mend = withDisks(stage, stage.node(host).peers, { kind: 'slow', ms: joinDiskMs });
+    const staySlow = async (): Promise<void> => {
+      const isHit = await stage.soon(async () => (await incarnation()) > before);
+      stage.shot(() => isHit);
+      await site.sleep(3 * limits.metadataCallMs);
+    };
+    await Promise.all([cluster.start([host]), staySlow().finally(mend)]);
+  });
+  await cluster.healthy();
+  const joins = (await incarnation()) - before;
+  stage.expect(joins === 1, `One start of ${host} counted as ${joins} replacements.`);
+}
 
 /** A node whose log failed must be restarted, as its service manager would do. */
 async function breakDisk(stage: Stage): Promise<void> {
@@ -110,6 +169,21 @@ export const machineScenarios: readonly ChaosScenario[] = [
     round: atLeadersDisk('slow down', { kind: 'slow', ms: slowDiskMs }),
   },
   { name: 'disk-hung', summary: 'the writes of a leader do not return', round: hangDisk },
+  {
+    name: 'disk-unreadable',
+    summary: "a leader's reads of large values do not return",
+    round: hangReads,
+    aim: { what: 'hangs that health has named', needed: 1 },
+    roundsMax: 1,
+  },
+  {
+    name: 'disk-slow-join',
+    summary: 'a node comes back with an empty folder while the other disks are slow',
+    round: joinBesideSlowDisks,
+    flags: () => ['--election-timeout-ms', `${limits.adaptiveTimeoutMsMax}`],
+    aim: { what: 'joins beside slow disks', needed: 1 },
+    roundsMax: 1,
+  },
   {
     name: 'disk-full',
     summary: 'the disk of a leader has no space left',

@@ -72,8 +72,10 @@ async function resetConnections(stage: Stage): Promise<void> {
       await stage.site.sleep(stage.faultMs / resets / 2);
     }
     await stage.clients.writesGoOn();
-    // The last reset drops the answers of committed writes.
+    // The last reset drops the answers of committed writes and transactions.
+    await Promise.all(clientHosts.map((host) => stage.clients.aim(host, 'held-increment')));
     stage.cluster.links.disturb(founders, clientHosts, cut);
+    for (const host of clientHosts) stage.clients.cease(host);
     await stage.site.sleep(stage.faultMs / 2);
     stage.cluster.links.reset();
   });
@@ -161,6 +163,7 @@ export const networkScenarios: readonly ChaosScenario[] = [
     name: 'connection-resets',
     summary: 'all connections are reset, again and again',
     round: resetConnections,
+    needs: 'counters',
     probes: ['write found in the log', 'themis_rpc_retries_total'],
   },
 ];

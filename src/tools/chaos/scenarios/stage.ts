@@ -173,7 +173,7 @@ export class Stage {
   }
 
   /** Waits for the effect of an aimed fault; false if it has none. */
-  soon(holds: () => boolean): Promise<boolean> {
+  soon(holds: () => boolean | Promise<boolean>): Promise<boolean> {
     return this.site.comesTrue(holds, effectMsMax);
   }
 

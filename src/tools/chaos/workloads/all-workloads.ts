@@ -5,7 +5,7 @@ import { machineMs } from '../../../runtime/io/index.js';
 import type { NodesClock } from '../../checker/index.js';
 import { collectionPrefixes, collections } from './collections.js';
 import { commitBeforeRivals, commitBehindPuts, commits, keepCommitting } from './commits.js';
-import { counterPrefix, counters } from './counters.js';
+import { counterPrefix, counters, holdIncrement } from './counters.js';
 import { expiry } from './expiry.js';
 import type { KeyRecorder } from './key-recorder.js';
 import { leaseBeforeCommit, leases } from './leases.js';
@@ -16,7 +16,13 @@ import { pages } from './pages.js';
 import { queue, queuePrefix } from './queue.js';
 import { recordedCommit, recordedKeys } from './recorded-keys.js';
 import { everyRead, everyWrite } from './register-calls.js';
-import { keepCalling, registers, writeRegisters } from './registers.js';
+import {
+  chooseWitnesses,
+  getRegisters,
+  keepCalling,
+  registers,
+  writeRegisters,
+} from './registers.js';
 import { sagas } from './sagas.js';
 import { scanAlone, scans } from './scans.js';
 import { fireVolley, shapes } from './shapes.js';
@@ -57,6 +63,9 @@ export const allAims = {
   'every-read': { workload: 'registers', calls: keepCalling(everyRead) },
   'every-write': { workload: 'registers', calls: keepCalling(everyWrite) },
   writes: { workload: 'registers', calls: writeRegisters },
+  witnesses: { workload: 'registers', calls: chooseWitnesses },
+  gets: { workload: 'registers', calls: getRegisters },
+  'held-increment': { workload: 'counters', calls: holdIncrement },
   'lone-scans': { workload: 'scans', calls: scanAlone },
   // Ends during a stop of its holder.
   'short-lease': { workload: 'leases', calls: leaseBeforeCommit(2_000) },

@@ -1,5 +1,6 @@
 /** Gets, puts, deletes and compare-and-sets of a few keys. Their history must be linearizable. */
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { inParallel, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import {
   checkLinearizability,
@@ -9,6 +10,7 @@ import {
   type KeyValueOutput,
   mergedOperationsOf,
 } from '../../checker/index.js';
+import { firstShards } from './first-shards.js';
 import { type everyWrite, plainCalls, type RegisterCall } from './register-calls.js';
 import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.js';
 
@@ -74,6 +76,28 @@ export function keepCalling(callsOf: typeof everyWrite): AimedCalls<unknown> {
     await Promise.all(loops);
   };
 }
+
+/**
+ * Reads until the client has chosen its witnesses anew in every shard. They qualify only if they
+ * answer before the leader, so the links between the nodes must be late.
+ */
+export const chooseWitnesses: AimedCalls<unknown> = async (worker, aim) => {
+  const reads = 1.25 * firstShards.length * limits.witnessRaceReadsMax;
+  await timed(worker, () => {
+    return inParallel(reads, 256, async (at) => void (await worker.keys.get(`witness/${at}`)));
+  });
+  aim.ready();
+};
+
+/** Gets each register once. Ready when all gets are sent, so no other read precedes them. */
+export const getRegisters: AimedCalls<unknown> = async (worker, aim) => {
+  const gets = Array.from({ length: registerCount }, (_, at) => {
+    const call = callerOf(worker, worker.number * processesOfWorker + at * processesOfLoop);
+    return call(plainCalls(worker, keyOf(worker, at), '', null).get);
+  });
+  aim.ready();
+  await Promise.all(gets);
+};
 
 /** Puts half of the registers and deletes the others, at once. Ready when each is written. */
 export const writeRegisters: AimedCalls<unknown> = async (worker, aim) => {
