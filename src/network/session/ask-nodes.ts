@@ -28,10 +28,7 @@ export async function askReport(node: RemoteNode, patience?: Patience): Promise<
     };
   } catch (error) {
     if (!isThemisError(error)) throw error;
-    const foreign = foreignCause(error);
-    const advice = 'If the node has created that cluster, start it on an empty folder with peers.';
-    const why = foreign === null ? error.message : `${foreign.message} ${advice}`;
-    return { node: node.number, report: null, why };
+    return { node: node.number, report: null, why: (foreignCause(error) ?? error).message };
   }
 }
 

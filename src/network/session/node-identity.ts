@@ -42,8 +42,9 @@ export function checkCluster(address: string, found: string, wanted: string): vo
   if (found === wanted) return;
   if (found === '') throw new ThemisError('THEMIS_UNAVAILABLE', `${address} has no cluster yet.`);
   const message =
-    `${address} belongs to cluster ${found}, not to ${wanted}: the cluster was created again, or ` +
-    'the address leads elsewhere from here. Check the address, and connect again.';
+    `${address} belongs to cluster ${found}, not to ${wanted}: one of them was created again or ` +
+    'recovered from a copy, or the address leads elsewhere from here. Keep the folders of both, ' +
+    'check the address, and connect again.';
   throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
 }
 
