@@ -39,7 +39,7 @@ import {
   unfinishedRestore,
 } from '../../store/contract/index.js';
 import { checkFolderAt, databaseOptions, inspectFolder } from '../../store/core/index.js';
-import { openedStore } from '../level/index.js';
+import { openedStore, surveyedHealth } from '../level/index.js';
 import { backupPorts, openAnyStore, refuseClusterOptions } from './open-any-store.js';
 import { withOwnErrors } from './own-errors.js';
 import { wholeStore } from './sublevel-store.js';
@@ -101,7 +101,7 @@ async function restoreClosed<K, V>(
     });
     return {
       ...report,
-      findings: [...(omissions?.findings ?? []), ...(await store.health()).findings],
+      findings: [...(omissions?.findings ?? []), ...(await surveyedHealth(store)).findings],
     };
   } finally {
     await store.close();

@@ -140,11 +140,10 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
 const askAgainMs = 100;
 
 /**
- * Waits for the first survey of large values, which takes a new leader about a second.
- *
- * Waits for first surveys, for a bounded time; those that take longer become a caveat.
+ * Waits for the first survey of large values, which takes a new leader about a second. A survey
+ * that takes longer than `firstSurveyWaitMs` becomes a caveat.
  */
-async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promise<Health> {
+export async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promise<Health> {
   let health = await store.health();
   for (let waitedMs = 0; isUnsurveyed(health); waitedMs += askAgainMs) {
     if (waitedMs >= limits.firstSurveyWaitMs) {

@@ -17,7 +17,7 @@ export const verifiedStripesMax = 16;
 export const verifyFragmentsMs = 60_000;
 /** Interval at which nodes poll for maintenance work on large values. */
 export const valuePollMs = 1_000;
-/** How long `health` waits for a new leader's first survey, which begins at its first poll. */
+/** How long `health` waits for a new leader's first survey, which may begin at its first poll. */
 export const firstSurveyWaitMs = 3_000;
 /** Shards whose large values a requested repair handles concurrently. */
 export const shardsRepairedAtOnce = 4;

@@ -79,7 +79,10 @@ export interface FragmentHosts {
   readonly blocker: ThemisError | null;
   /** True in a one-node cluster, where a readable value has all the redundancy possible. */
   readonly isAlone?: boolean;
-  /** Changes when a node joins, leaves or may have lost fragments. Absent for devices. */
+  /**
+   * Changes when a node joins, leaves or may have lost fragments, and when values need more copies.
+   * Absent for devices.
+   */
   readonly lossMarks?: string;
   /** Absent for nodes, whose states the cluster reports. */
   readonly health?: PlaceFacts;

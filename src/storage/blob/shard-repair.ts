@@ -94,6 +94,8 @@ export class ShardRepair {
   /** Lasts for one value, so that no deadline makes it stop yielding to calls. */
   #balancePass: BackgroundPass | null = null;
   #isSurveyWanted = false;
+  /** A repair has succeeded since the last survey began. */
+  #hasProgress = false;
   #counts: SurveyCounts | null = null;
   /**
    * The lowest parity written since the last survey, and in the period before. That survey may have
@@ -183,7 +185,7 @@ export class ShardRepair {
     const hasWork = this.#running.size > 0 || this.#queue.hasReady(this.#now);
     const report = healthReport({
       ...this.#deps.places.health,
-      scanned: this.#counts?.scanned ?? 0,
+      scanned: Math.max(this.#counts?.scanned ?? 0, this.#incomplete.size),
       isSurveyed: this.#counts?.unreadable === 0,
       spares: this.spares,
       isRepairing: hasWork && this.#deps.isReadOnly !== true && this.#incomplete.size > 0,
@@ -255,6 +257,7 @@ export class ShardRepair {
     await this.#surveying?.catch(harmless('its own caller gets the error'));
     if (this.#surveying !== null) return this.#surveying;
     this.#isSurveyWanted = false;
+    this.#hasProgress = false;
     this.#surveying = this.#runSurvey();
     try {
       return await this.#surveying;
@@ -269,6 +272,16 @@ export class ShardRepair {
   async inspect(entries: readonly BlobEntry[]): Promise<void> {
     await this.#inspect(this.decode(entries));
     this.#work();
+  }
+
+  /** Queues those of the newly committed values that lack fragments. Throws as a survey does. */
+  async inspectWritten(blobs: readonly number[]): Promise<void> {
+    for (let at = 0; at < blobs.length; at += limits.surveyBatch) {
+      const page = blobs.slice(at, at + limits.surveyBatch);
+      const entries = await Promise.all(page.map((blob) => this.#lookup.find(blob)));
+      await this.#inspect(this.decode(entries.filter((entry) => entry !== null)), undefined, false);
+      this.#work();
+    }
   }
 
   /** Skips damaged manifests, and records their error. */
@@ -361,7 +374,7 @@ export class ShardRepair {
   }
 
   /** Resolves with true if none of the values lacks a fragment. */
-  async #inspect(values: readonly CatalogValue[], tally?: PlacementTally): Promise<boolean> {
+  async #inspect(values: readonly CatalogValue[], tally?: PlacementTally, movesWhole = true) {
     if (values.length === 0) return true;
     const needy: { readonly manifest: Manifest; readonly spare: number }[] = [];
     for (const value of await this.#deps.places.locate(values)) {
@@ -382,7 +395,7 @@ export class ShardRepair {
       if (!entry) continue;
       const isIncomplete = this.#record(entry, manifest, spare);
       if (isIncomplete) isWhole = false;
-      if (isIncomplete || this.#queue.admitsWhole(manifest.blob))
+      if (isIncomplete || (movesWhole && this.#queue.admitsWhole(manifest.blob)))
         this.#enqueue(manifest.blob, spare);
     }
     return isWhole;
@@ -433,7 +446,8 @@ export class ShardRepair {
         this.#work();
         if (this.#running.size === 0) this.#repairPass = null;
         // Only a survey after the last repair proves that nothing is missing.
-        if (this.#running.size === 0 && !this.#queue.hasReady(this.#now)) this.#wantSurvey();
+        const isIdle = this.#running.size === 0 && !this.#queue.hasReady(this.#now);
+        if (isIdle && this.#hasProgress) this.#wantSurvey();
       });
       this.#running.set(blob, ended);
     }
@@ -446,6 +460,7 @@ export class ShardRepair {
     blobs.pin(blob);
     try {
       await this.#repairValue(blob);
+      this.#hasProgress = true;
       if (this.#reportedAgain.has(blob)) this.#queue.giveBack(blob);
       else this.#done(blob);
     } catch (error) {

@@ -1,6 +1,6 @@
 /** The findings of `health` about large values and their devices. */
 import type { ShardHealthReport } from '../../storage/blob/index.js';
-import type { ClusterReport, DeviceStatus, NodeHealth } from '../contract/index.js';
+import type { ClusterReport, DeviceStatus, GroupHealth, NodeHealth } from '../contract/index.js';
 import { named } from './words.js';
 
 export const withoutParity =
@@ -9,6 +9,31 @@ export const withoutParity =
 /** Nodes that every whole large value can lose; Infinity without large values. */
 export function parityOf({ nodes }: ClusterReport): number {
   return Math.min(...nodes.map(({ report }) => report?.parityMin ?? Infinity));
+}
+
+export const unsurveyed = 'Large values may lack copies: their survey has not ended.';
+
+/**
+ * Whether the leaders have yet to count the fragments on the nodes that now have the small values.
+ * Until they have, a report without incomplete values proves nothing.
+ */
+export function isUnsurveyed({ nodes }: ClusterReport, groups: readonly GroupHealth[]): boolean {
+  const reports = nodes.flatMap(({ report }) => report ?? []);
+  if (reports.some(({ shards }) => shards?.some(({ lastScan }) => lastScan === null))) return true;
+  if (!hasFragments({ nodes })) return false;
+  // Between two leaders nobody reports the values of a shard.
+  const replicas = reports.flatMap((report) => report.groups);
+  const led = new Set(replicas.flatMap(({ group, isServing }) => (isServing ? group : [])));
+  if (groups.some(({ group, slots }) => group !== 0 && slots > 0 && !led.has(group))) return true;
+  // A lost node that returns gets its replicas first, and fragments once a leader sees it active.
+  const skipped = reports
+    .flatMap(({ shards, directory }) => (shards?.length ? (directory?.departing ?? []) : []))
+    .flatMap(({ node, state }) => (state === 'LOST' ? node : []));
+  return nodes.some(({ node, report }) => skipped.includes(node) && report?.groups.length);
+}
+
+export function hasFragments({ nodes }: Pick<ClusterReport, 'nodes'>): boolean {
+  return nodes.some(({ report }) => (report?.fragments ?? 0) > 0);
 }
 
 /** The event that may still bring back fragments of unreadable values; null if none can. */

@@ -20,7 +20,15 @@ import {
 } from '../contract/index.js';
 import { clusterActivities, repairActivities } from './activities.js';
 import { applicationFindings, judgeApplications } from './application-health.js';
-import { awaitedForValues, blobFindings, parityOf, withoutParity } from './blob-findings.js';
+import {
+  awaitedForValues,
+  blobFindings,
+  hasFragments,
+  isUnsurveyed,
+  parityOf,
+  unsurveyed,
+  withoutParity,
+} from './blob-findings.js';
 import { caveatsOf } from './caveats.js';
 import { findingSentence, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
@@ -76,9 +84,7 @@ function judgeSingle({
 
 function judgeCluster(cluster: ClusterReport): Health {
   const { embedded, replicasWanted } = cluster;
-  const values = cluster.nodes
-    .flatMap(({ report }) => report?.shards ?? [])
-    .sort((a, b) => Number(a.shardId) - Number(b.shardId));
+  const values = valueReports(cluster);
   const sum = sumOfReports(values);
   const groups = judgeGroups(cluster);
   const nodes = judgeNodes(cluster, groups, values);
@@ -104,12 +110,14 @@ function judgeCluster(cluster: ClusterReport): Health {
   const notes = embedded?.notes ?? [];
   const whichKeys = sum.status === 'FAILED' ? [keysInEvents] : [];
   const ofValues = [...blobFindings([], [sum], awaitedForValues(nodes, values)), ...whichKeys];
+  const isUncounted = hasFragments(cluster) && isUnsurveyed(cluster, groups);
+  if (isUncounted && ofValues.length + outages.length === 0) ofValues.push(unsurveyed);
   const silent = having('silent').map(({ why }) => why);
   const criticalZones = judgeZones(cluster, used);
   const ofZones = criticalZones.map(zoneFinding);
   const findings = distinct(notes, silent, problemsWith(reported), outages, ofValues, ofZones);
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
-  const parity = parityOf(cluster);
+  const parity = isUncounted ? 0 : parityOf(cluster);
   const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
   const silence = numbers.length > 0 ? [`${silenceOf(numbers, cluster)}.`] : [];
@@ -143,6 +151,11 @@ function judgeCluster(cluster: ClusterReport): Health {
     ...auditOf(cluster),
     ...(applications.length > 0 && { applications }),
   };
+}
+
+function valueReports({ nodes }: ClusterReport): Health['shards'] {
+  const all = nodes.flatMap(({ report }) => report?.shards ?? []);
+  return all.sort((a, b) => Number(a.shardId) - Number(b.shardId));
 }
 
 function clusterCaveats(cluster: ClusterReport): string[] {

@@ -12,7 +12,7 @@ import type {
   ReplicaHealth,
   ReportedNode,
 } from '../contract/index.js';
-import { parityOf, withoutParity } from './blob-findings.js';
+import { isUnsurveyed, parityOf, withoutParity } from './blob-findings.js';
 import { usedGroups } from './group-health.js';
 import {
   type QuorumLeft,
@@ -191,7 +191,7 @@ function archiveAtRisk(archive: ArchiveStatus | undefined): string | null {
 }
 
 interface ClusterSurvey extends Omit<SurveyedValues, 'wasAsked'> {
-  /** Values that cannot lose another fragment. */
+  /** Values that cannot lose another fragment, or are getting their missing ones now. */
   readonly fragileCount: number;
 }
 
@@ -230,15 +230,13 @@ function surveyOf(
   shards: readonly GroupHealth[],
   values: readonly ShardHealthReport[],
 ): ClusterSurvey {
-  // Between two leaders nobody reports the values of a shard.
-  const replicas = cluster.nodes.flatMap(({ report }) => report?.groups ?? []);
-  const led = new Set(replicas.flatMap(({ group, isServing }) => (isServing ? group : [])));
-  const hasValues = cluster.nodes.some(({ report }) => (report?.fragments ?? 0) > 0);
-  const isUnsurveyed =
-    values.some(({ lastScan }) => lastScan === null) ||
-    (hasValues && shards.some(({ group, slots }) => slots > 0 && !led.has(group)));
-  const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
+  // A repair that waits for a silent node, or has failed, must not hold up maintenance for ever.
+  const answers = cluster.nodes.filter(isPresent).every(({ report }) => report !== null);
+  const exposed = values.filter(({ redundancyLeft, status }) => {
+    return redundancyLeft === 0 || (answers && status === 'REBUILDING');
+  });
   const fragileCount = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
   const isLost = values.some(({ documentsUnrecoverable }) => documentsUnrecoverable > 0);
-  return { isSurveyed: !isUnsurveyed, isFragile: fragileCount > 0, isLost, fragileCount };
+  const isSurveyed = !isUnsurveyed(cluster, shards);
+  return { isSurveyed, isFragile: fragileCount > 0, isLost, fragileCount };
 }

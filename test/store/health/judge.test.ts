@@ -461,6 +461,33 @@ test('the tables fit 80 columns, and a finding stays text', () => {
   assert.match(lines.join('\n'), /^node 2 {2}refused$/m);
 });
 
+test('a cluster with large values is healthy only after a survey of its present nodes', () => {
+  const whole = { ...sumOfReports([]), shardId: '1', documentsScanned: 6, lastScan: 1 };
+  const leader = { shards: [whole], fragments: 6 };
+  const outdated = { ...leader, shards: [{ ...whole, lastScan: null }] };
+  const lost = { node: 3, address: '', zone: 'a', incarnation: 1, state: 'LOST' } as const;
+  const skipping = { ...leader, directory: { revision: 1, departing: [lost], placed: [] } };
+  const betweenLeaders = { fragments: 6, replica: { isServing: false } };
+  for (const first of [outdated, skipping, betweenLeaders]) {
+    const { sentence, nodes } = healthOf(3, { 1: first });
+    const cause = 'Large values may lack copies: their survey has not ended.';
+    assert.is(sentence, `${cause} All data is available; no node may fail.`);
+    for (const { whyNotStop } of nodes) assert.match(`${whyNotStop}`, 'survey');
+  }
+  for (const first of [leader, { ...outdated, fragments: 0 }]) {
+    assert.is(healthOf(3, { 1: first }).sentence, 'Healthy: 3 nodes, 1 shard; 1 node may fail.');
+  }
+});
+
+test('no node may stop while large values get their copies, unless the repair must wait', () => {
+  const lacking = values(6, 1);
+  const shards = lacking.shards?.map((one) => ({ ...one, status: 'REBUILDING' as const })) ?? [];
+  const whyNot = (changes: Changes) => healthOf(5, changes).nodes[1]?.whyNotStop;
+  assert.is(whyNot({ 1: { shards } }), 'The repair of 6 large values has not ended.');
+  assert.is(whyNot({ 1: lacking }), null);
+  assert.is(whyNot({ 1: { shards }, 5: null }), null);
+});
+
 test('no node may stop before a survey has ended, also if one has failed', () => {
   for (const lastError of [null, 'Node 2 did not say which fragments it has.']) {
     const shards = [{ ...sumOfReports([]), shardId: '1', lastError }];

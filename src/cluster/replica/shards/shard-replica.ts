@@ -546,7 +546,7 @@ export class ShardReplica implements StoreReplica {
     this.#servedBallot = ballot;
     this.#cache.resume();
     if (this.#deps.isReadOnly !== true) this.store.expiries.start();
-    this.#values.upkeep.start();
+    this.#values.upkeep.start(this.#values.inUse);
     participant.start(peerOf);
     serves();
   }

@@ -92,10 +92,9 @@ export class ClusterFragmentHosts implements FragmentHosts {
   }
 
   get lossMarks(): string {
-    return this.#deps
-      .nodes()
-      .map(({ lossMark, isReachable }) => (isReachable ? lossMark : 'away'))
-      .join();
+    const { nodes, parityWanted } = this.#deps;
+    const marks = nodes().map(({ lossMark, isReachable }) => (isReachable ? lossMark : 'away'));
+    return `${marks} ${parityWanted()}`;
   }
 
   /**
@@ -106,7 +105,7 @@ export class ClusterFragmentHosts implements FragmentHosts {
     const nodes = this.#deps.nodes().map(({ node, isLeaving }) => {
       return [node, isLeaving, zones.get(node), this.#refusing.has(node)];
     });
-    return `${nodes} ${this.lossMarks} ${this.#deps.parityWanted()} ${this.balance.underfilled}`;
+    return `${nodes} ${this.lossMarks} ${this.balance.underfilled}`;
   }
 
   /** Throws THEMIS_UNAVAILABLE when a reachable node does not answer, or refuses the fence. */

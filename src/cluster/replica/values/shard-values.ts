@@ -119,6 +119,7 @@ export class ShardValues implements StoreBlobs {
     for (const value of values) {
       this.#deps.values.release(value);
       this.#ownValues.add(value);
+      this.upkeep.committed(value);
     }
     for (const oldest of this.#ownValues) {
       if (this.#ownValues.size <= ownValuesMax) break;

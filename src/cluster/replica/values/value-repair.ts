@@ -55,18 +55,26 @@ interface RepairTerm {
   membership: string | null;
   /** Nodes that the last complete survey asked. */
   surveyed: readonly number[];
+  /** Values that were committed since the last inspection began. */
+  readonly written: number[];
+  isInspecting: boolean;
 }
 
 /**
- * Invariant: each leadership has its own ShardRepair, and a step that fails after the leadership
- * has ended throws THEMIS_NOT_LEADER.
+ * Invariants:
+ * - Each leadership has its own ShardRepair, and a step that fails after the leadership has ended
+ *   throws THEMIS_NOT_LEADER.
+ * - The fragments of every value are counted: by a survey, or at the poll after its commit. A write
+ *   leaves out a slow node, and no change of the membership need follow.
  */
 export class ValueRepair {
   readonly #deps: ValueRepairDeps;
+  readonly #openedMs: number;
   #term: RepairTerm | null = null;
 
   constructor(deps: ValueRepairDeps) {
     this.#deps = deps;
+    this.#openedMs = deps.clock.monotonicMs();
   }
 
   /** Null while another replica leads. */
@@ -77,21 +85,19 @@ export class ValueRepair {
   /** Null while another replica leads, or when every value can lose another fragment. */
   get risk(): ValueRisk | null {
     if (this.#term === null) return null;
-    const { repair } = this.#term;
+    const { repair, places } = this.#term;
     const surveyed = repair.isOutdated ? [] : this.#term.surveyed;
     const { spares } = repair;
-    const [isFragile, isLost] = [spares.includes(0), spares.some((spare) => spare < 0)];
+    const isFragile = spares.includes(0) || (places.isAlone && repair.parityMin === 0);
+    const isLost = spares.some((spare) => spare < 0);
     const isSafe = surveyed.length > 0 && !isFragile && !isLost;
     return isSafe ? null : { shard: this.#deps.fence().group, surveyed, isFragile, isLost };
   }
 
-  /**
-   * The first survey waits for the first poll, because a starting node has not reached its peers
-   * yet.
-   */
-  start(): void {
+  /** Surveys at once, unless there are values and a starting node has yet to reach its peers. */
+  start(hasValues: boolean): void {
     if (this.#term !== null) return;
-    const { values, timers } = this.#deps;
+    const { values, timers, clock } = this.#deps;
     const fence = this.#deps.fence();
     const places = values.places(fence, this.#deps.owns);
     const repair: ShardRepair = new ShardRepair({
@@ -116,9 +122,17 @@ export class ValueRepair {
         },
       },
     });
-    const timer = timers.every(limits.valuePollMs, () => poll(term, this.#deps.ownership()));
-    const term: RepairTerm = { repair, places, timer, membership: null, surveyed: [] };
+    const pollTerm = () => poll(term, this.#deps.ownership());
+    const timer = timers.every(limits.valuePollMs, pollTerm);
+    const unseen = { membership: null, surveyed: [], written: [], isInspecting: false };
+    const term: RepairTerm = { repair, places, timer, ...unseen };
     this.#term = term;
+    if (!hasValues || clock.monotonicMs() - this.#openedMs >= limits.valuePollMs) pollTerm();
+  }
+
+  /** Call it when a committed write refers to the value. */
+  committed(value: number): void {
+    this.#term?.written.push(value);
   }
 
   stop(): void {
@@ -179,10 +193,24 @@ export class ValueRepair {
 function poll(term: RepairTerm, ownership: string): void {
   const { repair, places } = term;
   const membership = `${places.membership} ${ownership}`;
-  if (membership === term.membership) return;
-  term.membership = membership;
-  repair.placesChanged();
-  repair.start();
+  if (membership !== term.membership) {
+    term.membership = membership;
+    // The survey covers them.
+    term.written.length = 0;
+    repair.placesChanged();
+    repair.start();
+  } else if (term.written.length > 0 && !term.isInspecting) void inspectWritten(term);
+}
+
+async function inspectWritten(term: RepairTerm): Promise<void> {
+  term.isInspecting = true;
+  try {
+    await term.repair.inspectWritten(term.written.splice(0));
+  } catch {
+    // The next poll begins a survey, which covers these values or reports the error.
+    term.membership = null;
+  }
+  term.isInspecting = false;
 }
 
 async function repairPage(

@@ -342,7 +342,8 @@ test('a refused open replaces no device, so that missing ones can be put back', 
     fileSystem.rename(`/away-${at}`, path);
   }
   const store = await openOnDisk(disk, clusterOptions());
-  assert.equal(store.health().findings, []);
+  const job = await store.blobs.repair({ kind: 'survey' }, () => undefined);
+  assert.equal([job.documentsRepaired, store.health().findings], [0, []]);
   await store.close();
 });
 

@@ -38,6 +38,7 @@ test('a fenced node is refused; a spare takes over; it returns as a spare', asyn
     await world.until(() => stateOf(4) === 'spare');
     const client = await clientOf(world);
     await client.put(key, value);
+    await client.blobs.repair({ kind: 'survey' }, () => undefined);
     assert.is((await client.health()).verdict, 'healthy', 'a spare is no fault');
     await client.close();
     // The hardest case: the node that decides fences itself.
