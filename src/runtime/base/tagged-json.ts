@@ -38,10 +38,13 @@ export function fromTagged(json: unknown): unknown {
   );
 }
 
-/** Null for a day that its month lacks, and without an offset: that would depend on the machine. */
+/**
+ * Null for a day that its month lacks, for a fraction of a millisecond, and without an offset: that
+ * would depend on the machine.
+ */
 export function parseIsoDate(text: string): Date | null {
   const [, day, time, hours = '+00', minutes = '00'] =
-    /^([+-]?\d+-\d\d-\d\d)(T[\d:.]+)(?:Z|([+-]\d\d)(?::?(\d\d))?)$/.exec(text) ?? [];
+    /^([+-]?\d+-\d\d-\d\d)(T[\d:]+(?:\.\d{1,3}0*)?)(?:Z|([+-]\d\d)(?::?(\d\d))?)$/.exec(text) ?? [];
   const date = new Date(`${day}${time}${hours}:${minutes}`);
   if (day === undefined || Number.isNaN(date.getTime())) return null;
   // V8 takes February 30 for a day in March.

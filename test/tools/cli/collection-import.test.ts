@@ -37,7 +37,7 @@ test('every form of a table gives the same records', async () => {
     [csv(', ')],
     [csv(',').replace('id', 'ID')],
     ['id,note\n01,"é€ \\"}, ;\n\\\\"\n02,""\n', '--quoting escaped'],
-    [csv(',', '\r\n').replace('\r', '')],
+    [`title\n${csv(',', '\r\n')}`],
     [csv('~'), '--delimiter ~'],
     ['id\tnote\n01\té€ "}, ;\\n\\\\\n02\t\n', '--quoting backslash'],
     ['id\tnote\n01\té€ "}, ;\\\n\\\\\n02\t\n', '--quoting backslash'],
@@ -90,6 +90,10 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['\\N', 'string --quoting backslash', null],
     ['\\\\N', 'string --quoting backslash', '\\N'],
     ['"a" 5"', 'string --quoting none', '"a" 5"'],
+    ['FALSE', 'boolean', false],
+    ['[1]', 'json', [1]],
+    ['AQ==', 'bytes', Buffer.of(1)],
+    ['"a""b"', 'string --quoting escaped', /^(?!.*--quoting escaped).*--quoting double/],
     ['t', 'boolean', true],
     ['\\x01ff', 'bytes', Buffer.of(1, 255)],
     ['0xDEADBEEF01', 'bytes --quoting backslash', Buffer.from('deadbeef01', 'hex')],
@@ -103,15 +107,22 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['{"$regex":"^a"}', 'json --quoting none', /type jsonb/],
     ['['.repeat(9_000) + ']'.repeat(9_000), 'jsonb', /line 2/],
     ['a\r\\nb\r\n', 'string --quoting backslash', 'a\r\nb\r'],
+  ];
+  for (const [cell, type, wanted] of rows)
+    await assertValue(`id;v\n1;${cell}`, `--types v:${type}`, wanted);
+});
+
+test('a cell is a date, unless it has two readings or none', async () => {
+  const rows: [cell: string, type: string, wanted: unknown][] = [
     ['0001-01-01 00:00:00+00:53:28', 'date', new Date('0000-12-31T23:06:32Z')],
     ['1880-01-01 00:00:00-00:25:21', 'date', new Date('1880-01-01T00:25:21Z')],
-    ['FALSE', 'boolean', false],
-    ['[1]', 'json', [1]],
-    ['AQ==', 'bytes', Buffer.of(1)],
     ['2030-02-01', 'date', new Date('2030-02-01T00:00Z')],
     ['2030-02-01 10:00:00+01', 'date', new Date('2030-02-01T09:00Z')],
     ['2030-02-30', 'date', /no such day/],
     ['2030-02-01 23:59:60Z', 'date', /give a date/],
+    ['2030-02-30 10:00', 'date', /no such day/],
+    ['0000-00-00 00:00:00', 'date --null NULL', /use --null 'NULL,0000-00-00 00:00:00'/],
+    ['0000-00-00', 'date --null NULL,0000-00-00', null],
     ['01/02/2030', 'date', /--date-order/],
     ['2030-02-01 10:00', 'date', /--time-zone/],
     [
@@ -173,6 +184,40 @@ test("MongoDB's values arrive as values, or are refused", async () => {
   for (const [v, wanted] of rows) await assertValue(JSON.stringify({ id: 1, v }), '', wanted);
 });
 
+test('a value of JSON keeps its text, unless a type states another reading', async () => {
+  const micros = '1970-01-01T00:00:00.123456Z';
+  const tags: [json: object, value: unknown][] = [
+    [{ $set: ['a', 'a'] }, new Set('a')],
+    [{ $map: [[1, 2]] }, new Map([[1, 2]])],
+    [{ $bigint: '7' }, 7n],
+    [{ $bytes: 'AQ==' }, Buffer.of(1)],
+    [{ $number: 'NaN' }, Number.NaN],
+    [{ $undefined: true }, undefined],
+  ];
+  type Row = [json: string, type: string, wanted: unknown];
+  const rows: Row[] = [
+    ...tags.flatMap(([json, value]): Row[] => [
+      [JSON.stringify(json), '', /only in an export; .*v:jsonb.*v:json /],
+      [JSON.stringify([{ a: json }]), 'jsonb', [{ a: json }]],
+      [JSON.stringify([json]), 'json', [value]],
+    ]),
+    ['{"$set":{"a":1}}', '', { $set: { a: 1 } }],
+    ['[{"$date":1},{"$oid":"a"}]', 'jsonb', [{ $date: 1 }, { $oid: 'a' }]],
+    ['{"$bigint":"7"}', 'bigint', 7n],
+    [`{"$date":"${micros}"}`, '', /milliseconds.*v:string.*v:date/],
+    [`{"$date":"${micros}"}`, 'json', /replace v:json by v:string/],
+    [`{"$date":"${micros}"}`, 'string', micros],
+    [`{"$date":"${micros}"}`, 'date', new Date(123)],
+    ['{"$date":"1970-01-01T00:00:00.123000Z"}', '', new Date(123)],
+    ['{"$date":1.5}', '', /no valid \$date/],
+    ['[19.90,1.10,1e3,-0,7]', 'string', ['19.90', '1.10', '1e3', '-0', '7']],
+    ['1.0', 'bigint,id:string', 1n],
+    ['9007199254740993', 'number', /replace v:number by v:bigint/],
+  ];
+  for (const [json, type, wanted] of rows)
+    await assertValue(`{"id":1,"v":${json}}`, type && `--types v:${type}`, wanted);
+});
+
 test('a fault names its line, and the records before it are stored', async () => {
   const rows: [string | Buffer, RegExp, stored: number][] = [
     ['[{"id":1},\n{"id":2}', /cut off/, 2],
@@ -183,7 +228,14 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['id,v\n1,a\n2,5" disk\n3,c', /line 3: a cell with a quote.*--quoting none/, 1],
     ['id\tv\n1\ta\n2\t"b\n3\tc"', /line 3 to line 4: .*look like rows.*--quoting none/, 1],
     ['id\tv\tw\n1\t"cut\n2\ta\tb\n3\t5"\tb', /line 2 to line 4: .*look like rows/, 0],
-    ['{"id":1}\n{"id":9007199254740993}', /line 2: .*bigint with --types/, 1],
+    ['{"id":1}\n{"id":9007199254740993}', /line 2: .*--types id:bigint/, 1],
+    ['id,v\n1,a\n2,do not\rship\n', /line 3: a line ends otherwise/, 1],
+    ['id,v\n1,a\n2,fine\r\n3,c\n', /line 3: a line ends otherwise/, 1],
+    ['id,v\n1,a\n2,"b"\r\n', /line 3: .*lines must end alike/, 1],
+    ['id,"v\nw"\r\n1,a\r\n2,do not\nship\r\n', /line 4: a line ends otherwise/, 1],
+    ['\ufeffid,v\n1,a\n\ufeffid,v\n2,b', /line 3: .*byte order mark/, 1],
+    ['\ufeff"id",v\n1,a\n\ufeff"id",v\n2,b', /line 3: .*byte order mark/, 1],
+    ['id,v,$expiresMs\n1,1970-01-01T00:00:00.1234Z,', /line 2: .*no value of an export/, 0],
     ['id,v\n1,a\n,total', /line 3: the key id is empty/, 1],
     [Buffer.from('id,v\n1,a\n2,é', 'latin1'), /line 3.*--charset/, 1],
     ['[{"id":1},{}]', /line 1, record 2/, 1],
@@ -212,11 +264,11 @@ const array = (bad: string) => `[{"id":"1"},\n${bad},\n{"id":"3"},\n{"id":"4"}]\
 const table = (bad: string) => `id,v\n1,a\n${bad}\n3,c\n4,"d"\n`;
 
 test('--skip-invalid names a whole record, and stores those around it', async () => {
-  const badLines = ['{"id":"é"}', '{"id":"2', '{"id":"2"', '{"id":2,}', '7', '}'];
+  const badLines = ['{"id":"é"}', '{"id":"[\\"",}', '{"id":2,}', '7', '}'];
   const rows: [text: string, line: number, flags?: string][] = [
     ...badLines.map((bad): [string, 2] => [lines(bad), 2]),
     ...['7', '"{"', '[{"id":"2"}]', '{}'].map((bad): [string, 2] => [array(bad), 2]),
-    ...['2,é', '2,5" disk', '2', '2,b,c'].map((bad): [string, 3] => [table(bad), 3]),
+    ...['2,é', '\xef\xbb\xbfid,v', '2', '2,b,c'].map((bad): [string, 3] => [table(bad), 3]),
     [`[log] connected\n${lines('')}`, 1],
     ['[{"id":"1"},null,{"id":"3"},{"id":"4"}]', 1],
     [table(',"a\n1,fake\n7,inner"'), 3, '--quoting double'],
@@ -239,7 +291,13 @@ test('a record without a known end stops the import, also with --skip-invalid', 
     ...[...badRows, `2","a${inner}b"`, '"2"x,b', ' "2,b', `2,${long}`].map(
       (bad): [string, 3, string] => [table(bad), 3, '--quoting double'],
     ),
-    [table('2,"b\n5,6"'), 3],
+    ...['2,"b\n5,6"', '2,5" disk', '2,"a\\",b"', `2,"a\\",b${inner}"`, '2,b\r5,c'].map(
+      (bad): [string, 3] => [table(bad), 3],
+    ),
+    ['id\tv\r\n1\ta\r\n2\tb\nc\r\n', 3, '--quoting none'],
+    ...['{"id":"2', '{"id":"2","v":[', '{"id":"é","v":', '],"v":[', '{"v":"5" }","w":['].map(
+      (bad): [string, 2] => [lines(`${bad}\n{"id":"1","v":"inner"}\n]}`), 2],
+    ),
     ...badRecords.map((bad): [string, 2] => [array(bad), 2]),
     [lines(`{"id":"${long}"}`), 2],
     ['id\tv\n1\ta\n2\tb\\\n3\tc\n4\td', 3, '--quoting backslash'],
@@ -410,7 +468,7 @@ test('an import shows progress, and reports what it replaced and refused', async
     { stdin: ['{"id":1}'], tty: 100 },
   );
   assert.match(progress, /Importing.*1 record/);
-  const input = '{"id":2}\n{"id":2,"v":1}\n{"id"\n{}\n{"id":1}';
+  const input = '{"id":2}\n{"id":2,"v":1}\n{"id"}\n{}\n{"id":1}';
   const { exit, out, err, records } = await imported(input, '--skip-invalid --json', machine);
   assert.equal([exit, JSON.parse(out)], [1, { records: 3, replaced: 2, refused: 2 }]);
   assert.equal(err.match(/(?<=^line )\d \w+/gm), [

@@ -131,7 +131,7 @@ test('an import of an export has the records, their expiries and the indexes', a
     (await run(copy, words, '{"id":3}\n{"id":4,"invoice":"A"}\n')).err,
     'THEMIS_UNIQUE_CONFLICT: line 2',
   );
-  assert.match((await run(copy, words, '{"id":9007199254740993}\n')).err, '$bigint');
+  assert.match((await run(copy, words, '{"id":9007199254740993}\n')).err, 'id:bigint');
   await copy.use(async (db) => {
     const collection = await openOrders(db);
     deepStrictEqual((await collection.page()).records, [...orders, { id: 3 }]);

@@ -5,12 +5,18 @@ import { latin1 } from '../../../runtime/base/index.js';
 import { parsedChunks } from '../common/parsed-chunks.js';
 
 /**
- * `number` counts from 1. `fault` continues the sentence "line 4 ...". An unreadable line is whole.
- * A broken one has no known end, so nothing follows it.
+ * `number` counts from 1. `fault` continues the sentence "line 4 ...". An unreadable line is whole,
+ * with one character for each byte. A broken one has no known end, so nothing follows it.
  */
 export type TextLine =
   | { readonly kind: 'text'; readonly number: number; readonly text: string }
-  | { readonly kind: 'unreadable' | 'broken'; readonly number: number; readonly fault: string };
+  | {
+      readonly kind: 'unreadable';
+      readonly number: number;
+      readonly fault: string;
+      readonly text: string;
+    }
+  | { readonly kind: 'broken'; readonly number: number; readonly fault: string };
 
 /** Takes one character for each byte. Null for invalid UTF-8. */
 export function utf8Text(bytes: string): string | null {
@@ -22,7 +28,7 @@ export function utf8Text(bytes: string): string | null {
 /** Takes one character for each byte. Trims white space and a byte order mark. */
 export function textLine(number: number, bytes: string): TextLine {
   const text = utf8Text(bytes)?.trim();
-  if (text === undefined) return { kind: 'unreadable', number, fault: 'is no UTF-8' };
+  if (text === undefined) return { kind: 'unreadable', number, fault: 'is no UTF-8', text: bytes };
   return { kind: 'text', number, text };
 }
 

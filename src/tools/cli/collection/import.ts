@@ -26,7 +26,7 @@ import {
 } from './import-target.js';
 import { CsvTable, locationOf } from './input/csv-table.js';
 import { FieldTypes } from './input/field-types.js';
-import { type LongNumbers, longIntegerAdvice, parseRecord } from './input/json-record.js';
+import { isLeftOpen, type LongNumbers, parseRecord } from './input/json-record.js';
 import { jsonTexts } from './input/json-texts.js';
 import {
   asUtf8,
@@ -133,19 +133,22 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
       if (line.kind !== 'text') throw usageError(`the line ${line.fault}; ${charsetAdvice}`);
       const doubt = (text: string) => batches.doubt(location, text);
       const long: LongNumbers = {
-        isKept: (path) => types.takesDigits(path),
-        advice: longIntegerAdvice,
+        advice: (path) => types.advice(path, 'bigint', 'string'),
         onRounded: (path, digits) => {
           // The digits of an export identify the number that was stored.
           if (isExport) return;
-          if (types.typeOf(path) !== 'number') throw wouldRound(path, digits);
-          doubt(`${path} was rounded to the digits of a number`);
+          if (types.typeOf(path) === 'number')
+            return doubt(`${path} was rounded to the digits of a number`);
+          const advice = types.advice(path, 'string', 'bigint', 'number to round it');
+          throw usageError(`${digits} is too long for a number; ${advice}`);
         },
       };
-      const found = parseRecord(line.text, { isEscaped: isExport, conversions, long });
+      const found = parseRecord(line.text, { isEscaped: isExport, conversions, long, types });
       const record = types.applyTo(found.record, { dialect: null, doubt });
       return { ...found, record, characters: line.text.length };
     });
+    if (parsed === null && isLeftOpen(line.text))
+      throw usageError(`${location} leaves a bracket or quote open; put each record on one line`);
     if (parsed?.definition !== undefined) {
       await batches.flush();
       target = plannedTarget(context, parsed.definition);
@@ -226,11 +229,6 @@ async function add(
   for (const one of mismatches) batches.doubt(location, `${mismatchText(one)}; types sort apart`);
   await batches.add(target.collection, imported);
   return target;
-}
-
-function wouldRound(path: string, digits: string): ThemisError {
-  const advice = `add ${path}:string or ${path}:bigint to --types, or ${path}:number to round it`;
-  return usageError(`${digits} is too long for a number; ${advice}`);
 }
 
 function mismatchText({ field, given, wanted }: TypeMismatch): string {

@@ -2,7 +2,8 @@
  * Reads the rows of CSV with csv-parse. A cell has one character for each byte, so that the caller
  * finds invalid UTF-8.
  *
- * Invariant: no row follows broken quoting, since the next lines may be the text of a cell.
+ * Invariant: no row follows broken quoting or a stray line break, since the next lines may be the
+ * text of a cell.
  */
 import { CsvError, type InfoField, type Options, parse } from 'csv-parse';
 import { usageError } from '../../../../runtime/base/index.js';
@@ -36,29 +37,27 @@ export interface CsvRow {
   /** The indexes of the cells that were in quotes. */
   readonly quoted: number[];
   bytes: number;
-  /** A quote within a plain cell opens nothing, so the row is whole. */
-  hasStrayQuote: boolean;
 }
 
 export const anyLineBreak = /\r\n?|\n/g;
 export const plainQuotesAdvice = 'if quotes are plain characters, add --quoting none or backslash';
-export const strayQuote =
-  'a cell with a quote must be in quotes, and double its own; add --quoting escaped if a ' +
-  `backslash precedes them; ${plainQuotesAdvice}`;
+export const escapedQuotesAdvice = 'if a backslash precedes each quote, add --quoting escaped';
+export const joinedFiles = 'the row begins with a byte order mark; import joined files one by one';
+const strayLineBreak =
+  'a line ends otherwise than the header; end all lines alike, and quote or escape a line break in a cell';
 
 const faults: Partial<Record<CsvError['code'], string>> = {
   CSV_QUOTE_NOT_CLOSED: `a quote never ends; ${plainQuotesAdvice}`,
   CSV_MAX_RECORD_SIZE: `the row has more than ${recordTextBytesMax} bytes`,
+  CSV_INVALID_ARGUMENT: strayLineBreak,
 };
 const endsWithEscape = /(?<!\\)(?:\\\\)*\\$/;
 
-export function parserOptions({ delimiter, isSpaced, quoting, lineBreak }: CsvDialect): Options {
-  // Formats without quotes write the carriage return of a value bare.
-  const lineBreaks = hasQuotes(quoting) ? ['\r\n', '\r'] : [lineBreak];
+/** The parser takes the line break that ends the first row for all rows. */
+export function parserOptions({ delimiter, isSpaced, quoting }: CsvDialect): Options {
   return {
     encoding: 'latin1',
     delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter,
-    record_delimiter: [...lineBreaks, '\n'],
     quote: hasQuotes(quoting) ? '"' : false,
     escape: quoting === 'escaped' ? '\\' : '"',
     relax_column_count: true,
@@ -77,10 +76,6 @@ export async function* csvRows(
     raw: dialect.quoting === 'escaped',
     max_record_size: recordTextBytesMax,
     cast: (cell, field) => collector.add(cell, field),
-    skip_records_with_error: true,
-    on_skip: (error) => {
-      if (error?.code !== 'INVALID_OPENING_QUOTE') throw error;
-    },
   });
   const { rows } = collector;
   try {
@@ -91,9 +86,22 @@ export async function* csvRows(
     if (!(error instanceof CsvError)) throw error;
     const line = error['index'] === 0 ? collector.nextLine : rows.pop()?.line;
     yield* rows;
-    throw usageError(`line ${line}: ${faults[error.code] ?? strayQuote}`);
+    throw usageError(`line ${line}: ${faultOf(error, dialect.quoting)}`);
   }
   yield* rows;
+}
+
+function faultOf({ code, field }: CsvError, quoting: Quoting): string {
+  if (field === '\ufeff') return joinedFiles;
+  if (/[\r\n]/.test(String(field))) return strayLineBreak;
+  const end = code === 'CSV_INVALID_CLOSING_QUOTE' ? '; all lines must end alike' : '';
+  const rule =
+    quoting === 'escaped'
+      ? 'escape its own; if it doubles them, use --quoting double'
+      : `double its own; ${escapedQuotesAdvice}`;
+  return (
+    faults[code] ?? `a cell with a quote must be in quotes, and ${rule}; ${plainQuotesAdvice}${end}`
+  );
 }
 
 /** The parser's records do not show which cells had quotes, and it counts a quoted CRLF twice. */
@@ -116,17 +124,16 @@ class RowCollector {
     const cell = quoting === 'escaped' ? this.#withBackslashes(parsed, field) : parsed;
     if (isFirst && !this.#isContinued) {
       const line = this.nextLine;
-      this.rows.push({ line, lastLine: 0, cells: [], quoted: [], bytes: 0, hasStrayQuote: false });
+      this.rows.push({ line, lastLine: 0, cells: [], quoted: [], bytes: 0 });
     }
     const row = this.rows.at(-1) as CsvRow;
     if (isFirst) this.nextLine++;
     if (field.quoting) {
       row.quoted.push(row.cells.length);
       this.nextLine += cell.match(anyLineBreak)?.length ?? 0;
-    } else if (hasQuotes(quoting) && cell.includes('"')) {
-      // After white space, the quote was probably meant to open a cell.
-      if (/^\s+"/.test(cell)) throw new CsvError('INVALID_OPENING_QUOTE', '');
-      row.hasStrayQuote = true;
+    } else if (cell.includes('\n') || (hasQuotes(quoting) && cell.includes('\r'))) {
+      // Formats without quotes write the carriage return of a value bare.
+      throw new CsvError('CSV_INVALID_ARGUMENT', '');
     }
     const begun = this.#isContinued ? row.cells.pop() + (isFirst ? lineBreak : delimiter) : '';
     row.cells.push(begun + cell);

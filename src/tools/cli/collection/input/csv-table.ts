@@ -11,9 +11,10 @@ import {
   anyLineBreak,
   type CsvRow,
   csvRows,
+  escapedQuotesAdvice,
+  joinedFiles,
   plainQuotesAdvice,
   type Quoting,
-  strayQuote,
 } from './csv-rows.js';
 import { type Doubt, type FieldTypes, type ImportedFields, isTextType } from './field-types.js';
 import { isNullWord, nullAdvice } from './null-words.js';
@@ -43,6 +44,7 @@ const escapes: Readonly<Record<string, string>> = {
   v: '\v',
   Z: '\x1a',
 };
+const byteOrderMark = '\xef\xbb\xbf';
 const mergedRows = 'a cell spans lines that look like rows';
 
 export class CsvTable {
@@ -84,15 +86,23 @@ export class CsvTable {
     for await (const row of csvRows(this.#input.from(titleBytes), dialect, titleLines + 1)) {
       const isHeader = row.line === titleLines + 1;
       if (isHeader) this.#headerRow = row;
-      const fault = isHeader || row.lastLine > row.line ? this.#faultOfLines(row) : null;
+      const fault = this.#faultOfEnd(row, isHeader);
       if (fault !== null) throw usageError(`${locationOf(row)}: ${fault}`);
       if (!isHeader && (row.bytes > 1 || row.quoted.length > 0)) yield row;
     }
   }
 
-  #faultOfLines(row: CsvRow): string | null {
-    if (row.hasStrayQuote) return strayQuote;
+  /** A fault after which the end of the row is unknown. */
+  #faultOfEnd(row: CsvRow, isHeader: boolean): string | null {
     const fault = this.#faultOfLength(row.cells.length);
+    const mayEscapeQuote = (at: number) => row.cells[at]?.endsWith('\\');
+    if (
+      fault !== null &&
+      this.header.dialect.quoting === 'double' &&
+      row.quoted.some(mayEscapeQuote)
+    )
+      return `${fault}; ${escapedQuotesAdvice}`;
+    if (!isHeader && row.lastLine === row.line) return null;
     if (fault !== null) return `${fault}; ${this.#linesAdvice}`;
     if (this.#isQuotingStated || !this.#swallowsRow(row)) return null;
     return `${mergedRows}; ${plainQuotesAdvice}, else --quoting double`;
@@ -107,7 +117,8 @@ export class CsvTable {
       doubt('skipped, since all cells are empty');
       return null;
     }
-    const fault = row.hasStrayQuote ? strayQuote : this.#faultOfLength(cells.length);
+    if (cells[0]?.startsWith(byteOrderMark) && row.quoted[0] !== 0) throw usageError(joinedFiles);
+    const fault = this.#faultOfLength(cells.length);
     if (fault !== null) throw usageError(fault);
     if (cells.every((cell, at) => cell.trim() === this.#headerRow.cells[at]?.trim()))
       throw usageError('the row repeats the header');
@@ -124,7 +135,8 @@ export class CsvTable {
       if (isEmpty && this.#reading.key.includes(name)) throw usageError(`the key ${name} is empty`);
       return name === '' ? [] : [[name, value] as const];
     });
-    const record = this.#reading.types.applyTo(Object.fromEntries(fields), { dialect, doubt });
+    const source = { dialect, doubt, nulls: this.#nulls };
+    const record = this.#reading.types.applyTo(Object.fromEntries(fields), source);
     if (this.#swallowsRow(row)) doubt(`${mergedRows}; ${this.#linesAdvice}`);
     return { record };
   }

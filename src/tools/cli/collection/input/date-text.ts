@@ -8,6 +8,7 @@ export interface DateStyle {
   readonly zone: string | null;
 }
 
+export const belowMilliseconds = /\.\d{3}0*[1-9]/;
 const dayAndTime = /^(\d{1,4})[-/.](\d\d?)[-/.](\d{1,4})(?:(?:T|,?\s+)(.+))?$/;
 const timeOfDay =
   /^(\d\d?)(:\d\d(?::[0-5]\d(?:\.\d{1,9})?)?)\s*([AP]M)?\s*(Z|UTC|[+-]\d\d(?::?\d\d|:\d\d:\d\d)?)?$/;
@@ -32,17 +33,17 @@ export function parseDate(
   if (hour === undefined || (first.length !== 4 && third.length !== 4))
     throw usageError('give a date such as 2030-12-31 or 2030-12-31T23:59:00Z');
   if (half !== undefined && Number(hour) > 12) throw usageError('there is no such time');
-  if (time !== undefined && (offset ?? zone) === null)
-    throw usageError('add an offset such as Z, or import with --time-zone');
   const hours = half === undefined ? hour : (Number(hour) % 12) + (half === 'PM' ? 12 : 0);
   const day = yearFirst(first, second, third, order).map(twoDigits).join('-');
   const local = `${day}T${twoDigits(hours)}${rest}`;
-  if (/\.\d{3}0*[1-9]/.test(rest))
+  if (belowMilliseconds.test(rest))
     doubt('was cut to the milliseconds of a date; the type string keeps all digits');
   try {
     if (offset === undefined && zone !== null) return inZone(local, zone, doubt);
     const suffix = offset?.replace('UTC', 'Z') ?? 'Z';
-    return new Date(Temporal.Instant.from(local + suffix).epochMilliseconds);
+    const date = new Date(Temporal.Instant.from(local + suffix).epochMilliseconds);
+    if (time === undefined || offset !== undefined) return date;
+    throw usageError('add an offset such as Z, or import with --time-zone');
   } catch (error) {
     throw error instanceof RangeError ? usageError('there is no such day or time') : error;
   }

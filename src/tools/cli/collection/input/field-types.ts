@@ -18,6 +18,8 @@ interface TextSource {
   /** Null unless the text is a cell of CSV. */
   readonly dialect: CsvDialect | null;
   readonly doubt: Doubt;
+  /** The words of `--null`. */
+  readonly nulls?: readonly string[] | null;
 }
 
 const fieldTypes = [
@@ -82,10 +84,15 @@ export class FieldTypes {
     return this.#types.get(field);
   }
 
-  /** Whether the type of a field has room for any number of digits. */
-  takesDigits(field: string): boolean {
-    const type = this.#types.get(field);
-    return type === 'bigint' || type === 'string';
+  has(type: FieldType): boolean {
+    return this.#types.values().some((one) => one === type);
+  }
+
+  /** `choices` are types for the field, each perhaps with its effect. */
+  advice(field: string, ...choices: string[]): string {
+    const words = choices.map((choice) => `${field}:${choice}`).join(', or ');
+    const given = this.#types.get(field);
+    return given ? `replace ${field}:${given} by ${words}` : `add to --types ${words}`;
   }
 
   /** Throws THEMIS_USAGE. */
@@ -106,7 +113,7 @@ export class FieldTypes {
     field: string,
     type: FieldType,
     value: unknown,
-    { dialect, doubt } = plainSource,
+    { dialect, doubt, nulls } = plainSource,
   ): unknown {
     if (value === null || value === undefined || hasType(value, type)) return value;
     if (typeof value === 'object') throw usageError(`${field} cannot be converted to a ${type}`);
@@ -118,7 +125,9 @@ export class FieldTypes {
       return parseAs(type, text, style, { dialect, doubt: (what) => doubt(`${field} ${what}`) });
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      const advice = dialect !== null && isNullWord(text) ? nullAdvice(text) : error.message;
+      // MySQL writes a date of zeros for none.
+      const mayBeNull = dialect !== null && (/^0000-00-00/.test(text) || isNullWord(text));
+      const advice = mayBeNull ? nullAdvice(text, nulls) : error.message;
       throw usageError(`${field} is ${JSON.stringify(text.slice(0, 60))}: ${advice}`);
     }
   }
@@ -206,7 +215,6 @@ function parseBase64(wrapped: string): Buffer {
 function parseJsonCell(type: 'json' | 'jsonb', text: string, doubt: Doubt): unknown {
   let isRounded = false;
   const long = {
-    isKept: () => false,
     onRounded: () => {
       isRounded = true;
     },

@@ -1,9 +1,12 @@
 /** Parses a record from tagged JSON, or from MongoDB's Extended JSON of versions 1 and 2. */
 import type { ExportedDefinition } from '../../../../modules/collection/index.js';
 import { fromTagged, messageOf, toTagged, usageError } from '../../../../runtime/base/index.js';
+import { belowMilliseconds } from './date-text.js';
 import { isShortest, isWhole, keepsDigits } from './number-digits.js';
 
 type JsonObject = Readonly<Record<string, unknown>>;
+/** Null is a step into an array. */
+type JsonPath = readonly (string | null)[];
 
 /** A record, or else the first or last line of an export. */
 export interface ParsedRecord {
@@ -13,27 +16,27 @@ export interface ParsedRecord {
   readonly total: unknown;
 }
 
+/** The types that an import gives to fields, by their paths. */
+interface StatedTypes {
+  typeOf(field: string): string | undefined;
+  has(type: 'string'): boolean;
+  advice(field: string, ...choices: string[]): string;
+}
+
 /** For the numbers of JSON that have more digits than those of JavaScript. */
 export interface LongNumbers {
-  /** Whether the field at a path takes them as strings. */
-  readonly isKept: (path: string) => boolean;
   /** May refuse the number. */
   readonly onRounded: (path: string, digits: string) => void;
   /** The way out for an integer that is refused. */
-  readonly advice: (digits: string) => string;
-}
-
-export function longIntegerAdvice(digits: string): string {
-  return `write it as {"$bigint": "${digits}"}, or give a field of the record the type bigint with --types`;
+  readonly advice: (path: string, digits: string) => string;
 }
 
 const noneKept: LongNumbers = {
-  isKept: () => false,
   onRounded: (_, digits) => {
     if (!isShortest(digits))
       throw usageError(`${digits} is too long for a number; round it, or put it in quotes`);
   },
-  advice: longIntegerAdvice,
+  advice: (_, digits) => `write it as {"$bigint": "${digits}"}`,
 };
 const mongoTag =
   /^\$(?:oid|uuid|symbol|number(?:Int|Long|Double|Decimal)|binary|regex|regularExpression|timestamp|minKey|maxKey|code|dbPointer)$/;
@@ -46,16 +49,18 @@ export interface RecordReading {
   /** Gets a sentence for each type that MongoDB has and JavaScript lacks. */
   readonly conversions?: Set<string>;
   readonly long?: LongNumbers;
+  /** Of an import. Unless it reads an export, a tag of Themis needs a field with a type. */
+  readonly types?: StatedTypes;
 }
 
 export function parseRecord(text: string, reading: RecordReading): ParsedRecord {
-  const json = parsePlainJson(text, reading.long ?? noneKept);
+  const json = parsePlainJson(text, reading.long ?? noneKept, reading.types);
   if (!isObject(json)) throw usageError('a record is a JSON object, such as {"id": 7}');
   refuseRepeatedField(text);
   const { $expiresMs, ...fields } = json;
   const alone = Object.keys(json).length === 1 ? json : {};
   return {
-    record: Object(fromTagged(retagged(fields, reading, 0))),
+    record: Object(fromTagged(retagged(fields, reading, []))),
     expiresMs: $expiresMs as number | undefined,
     definition: alone['$collection'] as ExportedDefinition | undefined,
     total: reading.isEscaped ? alone['$records'] : undefined,
@@ -79,50 +84,69 @@ function refuseRepeatedField(text: string): void {
   }
 }
 
+/** Whether a bracket or a string has no end, so that the next lines may belong to this text. */
+export function isLeftOpen(text: string): boolean {
+  let [depth, isInString] = [0, false];
+  for (const [token] of text.matchAll(/\\.|["{}[\]]/g)) {
+    if (token === '"') isInString = !isInString;
+    else if (!isInString && '{['.includes(token)) depth++;
+    else if (!isInString && '}]'.includes(token) && depth > 0) depth--;
+  }
+  return isInString || depth > 0;
+}
+
 export function parseJson(text: string, reading: RecordReading = { isEscaped: false }): unknown {
-  return fromTagged(retagged(parsePlainJson(text, noneKept), reading, 0));
+  return fromTagged(retagged(parsePlainJson(text, noneKept), reading, []));
 }
 
 /** Knows no tags. Throws THEMIS_USAGE. */
-export function parsePlainJson(text: string, long: LongNumbers): unknown {
-  // A reviver is slow, and few texts have such a number.
-  const mayRound = /\d[\d.]{15}|\de[+-]?\d{3}/i.test(text);
+export function parsePlainJson(text: string, long: LongNumbers, types?: StatedTypes): unknown {
+  // A reviver is slow, and few texts need the spelling of a number.
+  const needsSource = types?.has('string') || /\d[\d.]{15}|\de[+-]?\d{3}/i.test(text);
   let json: unknown;
   try {
-    json = JSON.parse(text, mayRound ? keptIfLong : undefined);
+    json = JSON.parse(text, needsSource ? rawIfNumber : undefined);
   } catch (error) {
     throw usageError(`that is no JSON (${messageOf(error)})`);
   }
-  return mayRound ? withLongNumbers(json, [], long) : json;
+  return needsSource ? withNumbers(json, [], long, types) : json;
 }
 
-function keptIfLong(_: string, value: unknown, { source = '' } = {}): unknown {
-  return typeof value === 'number' && !isHarmless(source) ? JSON.rawJSON(source) : value;
+function rawIfNumber(_: string, value: unknown, { source = '' } = {}): unknown {
+  return typeof value === 'number' ? JSON.rawJSON(source) : value;
 }
 
 function isHarmless(number: string): boolean {
   return isWhole(number) ? Number.isSafeInteger(Number(number)) : keepsDigits(number);
 }
 
-/** Decides on each number that `keptIfLong` has kept. Null in `path` is an array. */
-function withLongNumbers(
-  json: unknown,
-  path: readonly (string | null)[],
-  long: LongNumbers,
-): unknown {
+function fieldAt(path: JsonPath): string {
   if (path.length > depthMax) throw usageError('the JSON is nested too deeply');
+  return path.filter((step) => step !== null).join('.');
+}
+
+/** Decides on each number that `rawIfNumber` has kept. */
+function withNumbers(
+  json: unknown,
+  path: JsonPath,
+  long: LongNumbers,
+  types?: StatedTypes,
+): unknown {
+  if (typeof json !== 'object' || json === null) return json;
+  const field = fieldAt(path);
   const inner = (value: unknown, step: string | null) =>
-    withLongNumbers(value, [...path, step], long);
+    withNumbers(value, [...path, step], long, types);
   if (Array.isArray(json)) return json.map((one) => inner(one, null));
-  if (!isObject(json)) return json;
   if (!JSON.isRawJSON(json))
     return Object.fromEntries(Object.entries(json).map(([name, one]) => [name, inner(one, name)]));
   const digits = json.rawJSON;
-  const field = path.filter((step) => step !== null).join('.');
-  if (long.isKept(field)) return digits;
+  const type = types?.typeOf(field);
+  if (type === 'string') return digits;
+  if (isHarmless(digits)) return Number(digits);
+  if (type === 'bigint') return digits;
   // Two ids could become one. But JavaScript itself writes a large number with rounded digits.
   if (isWhole(digits) && !isShortest(digits))
-    throw usageError(`${digits} is too long for a number; ${long.advice(digits)}`);
+    throw usageError(`${digits} is too long for a number; ${long.advice(field, digits)}`);
   if (!keepsDigits(digits)) long.onRounded(field, digits);
   return Number(digits);
 }
@@ -132,23 +156,50 @@ function isObject(json: unknown): json is JsonObject {
 }
 
 /** Replaces MongoDB's tags by those of Themis. An export of Themis escapes fields of those names. */
-function retagged(json: unknown, reading: RecordReading, depth: number): unknown {
-  if (depth > depthMax) throw usageError('the JSON is nested too deeply');
-  if (Array.isArray(json)) return json.map((one) => retagged(one, reading, depth + 1));
-  if (!isObject(json)) return json;
+function retagged(json: unknown, reading: RecordReading, path: JsonPath, outer?: string): unknown {
+  if (typeof json !== 'object' || json === null) return json;
+  const { isEscaped, types, conversions } = reading;
+  const field = fieldAt(path);
+  // The type of a field holds for all values within it.
+  const type = types?.typeOf(field) ?? outer;
+  const inner = (value: unknown, step: string | null) =>
+    retagged(value, reading, [...path, step], type);
+  if (!isObject(json)) return (json as unknown[]).map((one) => inner(one, null));
   const names = Object.keys(json);
+  const fields = (dollars: RegExp) =>
+    Object.fromEntries(
+      names.map((name) => [
+        !isEscaped && dollars.test(name) ? `$${name}` : name,
+        inner(json[name], name),
+      ]),
+    );
+  if (type === 'jsonb') return fields(/^\$/);
   const tag = names.find((name) => mongoTag.test(name));
   const isWrapper = tag !== undefined && names.every((name) => name.startsWith('$'));
-  if (isWrapper) return fromMongo(tag, json[tag], reading.conversions);
-  const escaped = (name: string) =>
-    reading.isEscaped || !name.startsWith('$$') ? name : `$${name}`;
-  const fields = Object.fromEntries(
-    names.map((name) => [escaped(name), retagged(json[name], reading, depth + 1)]),
-  );
-  const { $date } = fields;
-  return names.length === 1 && typeof $date === 'number'
-    ? { $date: new Date($date).toJSON() }
-    : fields;
+  if (isWrapper) return fromMongo(tag, json[tag], type === undefined ? conversions : undefined);
+  const [only = ''] = names.length === 1 ? names : [];
+  if (only === '$date') return fromDate(inner(json[only], only), field, types);
+  if (isEscaped || types === undefined || type !== undefined) return fields(/^\$\$/);
+  if (isTag(only, json[only])) {
+    const advice = types.advice(field, 'jsonb to keep it as a field', 'json to read it as a type');
+    throw usageError(`${field} has ${only}, which is a type only in an export; ${advice}`);
+  }
+  return fields(/^\$/);
+}
+
+/** MongoDB's update `{"$set": {"a": 1}}` is none. */
+function isTag(name: string, content: unknown): boolean {
+  if (name === '$set' || name === '$map') return Array.isArray(content);
+  if (name === '$undefined') return content === true;
+  return ['$bigint', '$bytes', '$number'].includes(name) && typeof content === 'string';
+}
+
+function fromDate(content: unknown, field: string, types?: StatedTypes): unknown {
+  if (Number.isInteger(content)) return { $date: new Date(content as number).toJSON() };
+  if (typeof content !== 'string' || !belowMilliseconds.test(content)) return { $date: content };
+  if (['date', 'string'].includes(types?.typeOf(field) ?? '')) return content;
+  const advice = types?.advice(field, 'string to keep it', 'date to cut it') ?? 'cut it';
+  throw usageError(`${content} is finer than the milliseconds of a date; ${advice}`);
 }
 
 function fromMongo(tag: string, content: unknown, conversions?: Set<string>): unknown {

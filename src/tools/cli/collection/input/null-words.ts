@@ -5,6 +5,8 @@ export function isNullWord(value: unknown): value is string {
   return nullWords.includes(value as string);
 }
 
-export function nullAdvice(word: string): string {
+/** `given` are the words that `--null` has already. */
+export function nullAdvice(word: string, given?: readonly string[] | null): string {
+  if (given) return `if that means null, use --null '${[...given, word]}'`;
   return `if that means null, add --null '${word}'`;
 }
