@@ -116,15 +116,13 @@ class Environment : public FolderEnvironment {
   void begin_compactions() override { scheduler_.begin(); }
   void hold_compactions() override { scheduler_.hold(); }
 
-  // Tables and logs are large, and their names are never reused (patch 37). The name of a MANIFEST
-  // that could not be written is reused by the next attempt.
+  // Tables are large, and their names are never reused (patch 37). The name of a MANIFEST that
+  // could not be written is reused by the next attempt.
   leveldb::Status DeleteFile(const std::string& name) override {
-    if (!has_ending(name, ".ldb") && !has_ending(name, ".log")) return EnvWrapper::DeleteFile(name);
-    if (has_ending(name, ".ldb")) {
-      nodes_.erase(name);
-      uint64_t bytes = 0;
-      if (!deletions().has(name) && GetFileSize(name, &bytes).ok()) replaced_bytes += bytes;
-    }
+    if (!has_ending(name, ".ldb")) return EnvWrapper::DeleteFile(name);
+    nodes_.erase(name);
+    uint64_t bytes = 0;
+    if (!deletions().has(name) && GetFileSize(name, &bytes).ok()) replaced_bytes += bytes;
     deletions().add(name);
     return leveldb::Status::OK();
   }

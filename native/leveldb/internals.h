@@ -46,7 +46,10 @@ struct Internals {
     return db.snapshots_.empty() ? db.versions_->LastSequence() : db.snapshots_.oldest()->number_;
   }
   static leveldb::Status background_error(DBImpl& db) { return db.bg_error_; }
+  // Ends all writes, and wakes the callers that wait for background work.
+  static void fail(DBImpl& db, const leveldb::Status& status) { db.RecordBackgroundError(status); }
   static MemTable* memtable(DBImpl& db) { return db.mem_; }
+  static size_t writers(DBImpl& db) { return db.writers_.size(); }
   // Null unless one waits to be written to a table.
   static MemTable* full_memtable(DBImpl& db) { return db.imm_; }
   static VersionSet& versions(DBImpl& db) { return *db.versions_; }
@@ -64,7 +67,7 @@ struct Internals {
     if (!db.bg_error_.ok()) return db.bg_error_;
     db.bg_compaction_scheduled_ = true;
     const leveldb::Status status = work();
-    if (!status.ok()) db.RecordBackgroundError(status);
+    if (!status.ok()) fail(db, status);
     db.bg_compaction_scheduled_ = false;
     db.MaybeScheduleCompaction();
     db.bg_cv_.SignalAll();

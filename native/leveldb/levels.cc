@@ -172,6 +172,24 @@ Status rewrite_tables(leveldb::DB& opened, const leveldb::Slice& key) {
 
 Status flush(leveldb::DB& db) { return static_cast<DBImpl&>(db).TEST_CompactMemTable(); }
 
+uint64_t unflushed_bytes(leveldb::DB& opened) {
+  DBImpl& db = static_cast<DBImpl&>(opened);
+  const leveldb::MutexLock locked(&Internals::lock(db));
+  uint64_t bytes = 0;
+  for (MemTable* table : {Internals::memtable(db), Internals::full_memtable(db)}) {
+    if (table == nullptr || Internals::list_head(*table)->Next(0) == nullptr) continue;
+    bytes += table->ApproximateMemoryUsage();
+  }
+  return bytes;
+}
+
+bool is_memtable_full(leveldb::DB& opened) {
+  DBImpl& db = static_cast<DBImpl&>(opened);
+  const leveldb::MutexLock locked(&Internals::lock(db));
+  return Internals::memtable(db)->ApproximateMemoryUsage() >
+         Internals::options(db).write_buffer_size;
+}
+
 void compact_range(leveldb::DB& opened, const leveldb::Slice& from, const leveldb::Slice& to) {
   DBImpl& db = static_cast<DBImpl&>(opened);
   const uint64_t first_new = HeldVersion(db).next_file;

@@ -55,8 +55,12 @@ leveldb::Status renew_manifest(leveldb::DB& db);
 // Rewrites in place each table below level 0 whose bounds enclose the key.
 leveldb::Status rewrite_tables(leveldb::DB& db, const leveldb::Slice& key);
 
-// Writes the memtable to a table.
+// Writes the memtable to a table, which makes all earlier writes durable.
 leveldb::Status flush(leveldb::DB& db);
+// The memory of the writes that no table has; 0 for none.
+uint64_t unflushed_bytes(leveldb::DB& db);
+// Whether the next write begins a flush.
+bool is_memtable_full(leveldb::DB& db);
 
 // LevelDB's CompactRange leaves a table of the last level alone unless a newer one overlaps it. The
 // first memtable of a state is written straight to that level, with all its replaced values. So if

@@ -76,7 +76,7 @@ struct DeletionStep;
 struct Folder;
 struct View;
 
-// One of the users of an open folder. The first opens it, the last closes it.
+// One of the users of an open folder. The first opens it, the last flushes and closes it.
 class Store {
  public:
   static leveldb::Status open(const std::string& path, const Settings& settings,

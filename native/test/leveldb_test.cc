@@ -393,47 +393,59 @@ CASE(compaction_ends_at_a_failed_flush) {
 CASE(manual_compaction_outlives_an_error) {
   Fixture fixture;
   std::promise<void> returned;
-  const auto fail_a_write = [&] {
-    leveldb::WriteOptions synced;
-    synced.sync = true;
-    CHECK(!fixture.db->Put(synced, "k", "v").ok());
+  const auto fail = [&] {
+    {
+      const leveldb::MutexLock locked(&store::Internals::lock(*fixture.db));
+      store::Internals::fail(*fixture.db, kFault);
+    }
     // Time for the caller to return, which it must not do while this thread compacts.
     CHECK(returned.get_future().wait_for(std::chrono::milliseconds(500)) ==
           std::future_status::timeout);
   };
-  compact_with(fixture, fail_a_write, [](const std::string& call, const std::string& name) {
-    return call == "sync" && contains(name, ".log") ? kFault : Status::OK();
-  });
+  compact_with(fixture, fail, [](const std::string&, const std::string&) { return Status::OK(); });
   returned.set_value();
   fixture.env.settle();
 }
 
 // Files
 
-// Fails one `call` of the first log. Every write that succeeded must be there after an open.
-void check_log_fault(const std::string& failed) {
+CASE(writes_are_not_logged) {
   Fixture fixture;
-  fixture.options.write_buffer_size = 64 * KiB;
-  std::atomic<int> calls{0};
-  fixture.env.fault = [&](const std::string& call, const std::string& name) {
-    // The fourth append is the body of the second record.
-    const int failing = failed == "append" ? 4 : 1;
-    return call == failed && contains(name, ".log") && ++calls == failing ? kFault : Status::OK();
+  fixture.env.fault = [](const std::string& call, const std::string& name) {
+    CHECK(call != "append" || !contains(name, ".log"));
+    return Status::OK();
   };
   fixture.open();
-  const std::string value(10 * KiB, 'v');
-  int stored = 0;
-  while (stored < 20 && fixture.put(key_of(stored), value).ok()) stored += 1;
-  CHECK(stored > 0 && stored < 20);
-  CHECK(!fixture.put("later", "v").ok());
+  CHECK(store::unflushed_bytes(*fixture.db) == 0);
+  CHECK(fixture.put("flushed", "v").ok() && store::flush(*fixture.db).ok());
+  CHECK(fixture.put("lost", "v").ok() && store::unflushed_bytes(*fixture.db) > 0);
   fixture.close();
   fixture.open();
-  for (int i = 0; i < stored; i += 1) CHECK(fixture.get(key_of(i)) == value);
+  CHECK(fixture.get("flushed") == "v" && fixture.get("lost") == "");
 }
 
-CASE(failed_log_close_stops_writes) { check_log_fault("close"); }
-
-CASE(failed_log_write_stops_writes) { check_log_fault("append"); }
+CASE(flush_behind_a_writer_is_done) {
+  Fixture fixture;
+  fixture.options.write_buffer_size = 64 * KiB;
+  fixture.open();
+  fixture.env.hold();
+  // Two full memtables, so that the next writer waits at the head of the queue.
+  for (const char* key : {"a", "b"}) CHECK(fixture.put(key, std::string(100 * KiB, 'v')).ok());
+  const auto await_writers = [&](size_t count) {
+    for (size_t found = 0; found < count; std::this_thread::yield()) {
+      const leveldb::MutexLock locked(&store::Internals::lock(*fixture.db));
+      found = store::Internals::writers(*fixture.db);
+    }
+  };
+  std::thread writer([&] { CHECK(fixture.put("c", "v").ok()); });
+  await_writers(1);
+  std::thread flusher([&] { CHECK(store::flush(*fixture.db).ok()); });
+  await_writers(2);
+  fixture.env.settle();
+  writer.join();
+  flusher.join();
+  CHECK(store::unflushed_bytes(*fixture.db) == 0);
+}
 
 CASE(first_manifest_is_synced) {
   Fixture fixture;
@@ -504,18 +516,19 @@ CASE(syncs_reach_the_medium) {
   synced.clear();
   flip_byte(fixture.table_path(2), bytes / 2);
   fixture.open();
-  leveldb::WriteOptions durable;
-  durable.sync = true;
-  CHECK(fixture.db->Put(durable, "k", "v").ok());
+  const auto put_durably = [&] {
+    return fixture.put("k", "v").ok() && store::flush(*fixture.db).ok();
+  };
+  CHECK(put_durably());
   CHECK(fixture.get(key_of(0)) == std::string(KiB, 'v'));
   const std::string folder = fs::path(fixture.path).filename().string() + "\n";
-  for (const char* part : {"MANIFEST-", ".log\n", "000002.ldb\n", folder.c_str()}) {
+  for (const char* part : {"MANIFEST-", "000002.ldb\n", folder.c_str()}) {
     CHECK(contains(synced, part));
   }
   // A file system without the call gets the usual sync; a failure of the device is one.
   for (const int error : {ENOTSUP, EINVAL, ENOTTY, EIO}) {
     refusal = error;
-    CHECK(fixture.db->Put(durable, "k", "v").ok() == (error != EIO));
+    CHECK(put_durably() == (error != EIO));
   }
   on_full_sync = nullptr;
 }

@@ -1,4 +1,4 @@
-/** Bugs that lose the position of a reader. */
+/** Bugs that lose what only the log has: the position of a reader, or a memtable. */
 import type { PlantedBug } from './run-planted.js';
 
 export const historyBugs: readonly PlantedBug[] = [
@@ -25,5 +25,29 @@ export const historyBugs: readonly PlantedBug[] = [
     replace: '!this.#isRetained',
     test: 'test/crash/closing.test.js',
     expects: 'a close leaves the log of a watched store',
+  },
+  {
+    name: 'a sync of the state leaves its memtable in memory',
+    file: 'src/storage/state/kv/key-value-store-addon.js',
+    find: 'if (sync)',
+    replace: 'if (false)',
+    test: 'test/storage/state/kv/key-value-store-leveldb.test.js',
+    expects: 'addon: a power cut takes batches from the end only',
+  },
+  {
+    name: 'the replay of a lost memtable drops the values of snapshots',
+    file: 'src/store/core/state/state-rebuild.js',
+    find: 'of order.versions',
+    replace: 'of []',
+    test: 'test/crash/lost-memtable.test.js',
+    expects: 'a state whose flush has failed',
+  },
+  {
+    name: 'the replay of a lost memtable waits for disk space',
+    file: 'src/storage/state/kv/space-gate.js',
+    find: ' && touchesFile()',
+    replace: '',
+    test: 'test/crash/lost-memtable.test.js',
+    expects: 'an open without a free byte',
   },
 ];

@@ -234,10 +234,6 @@ export const unheldCursorsMax = 128;
 export const recordCacheBytesMin = 64 * KiB;
 /** LevelDB's memtable: applied state that is not yet in a table. */
 export const stateWriteBufferBytes = shareOfMemory(1 / 128, { least: MiB, most: 8 * MiB });
-/**
- * A state that has taken more writes empties its memtable when it closes: an open reads them twice.
- */
-export const stateReplayBytesMax = 1 * MiB;
 /** Size of one of LevelDB's tables. */
 export const stateFileBytes = 16 * MiB;
 /** The tables of a plain store grow with its state from this size, and so does each parity file. */

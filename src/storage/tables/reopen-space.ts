@@ -10,8 +10,9 @@ const marginBytes = 512 * KiB;
 /** `scarce`: it would open now, but another program that fills the disk may take the space. */
 export type ReopenSpace = 'none' | 'scarce' | 'ample';
 
+/** `unflushedBytes`: the memtables that the close loses, and that the replay writes again. */
 export function reopenSpace(
-  { statePath }: { readonly statePath: string },
+  { statePath, unflushedBytes }: { readonly statePath: string; readonly unflushedBytes: number },
   { fileSystem, kernel }: FolderFiles,
 ): ReopenSpace {
   if (fileSystem.stat(statePath) === null) return 'ample';
@@ -20,9 +21,9 @@ export function reopenSpace(
   const bytesOf = (paths: readonly string[]): number => {
     return paths.reduce((sum, path) => sum + (fileSystem.stat(path)?.bytes ?? 0), 0);
   };
-  // An open deletes the unused tables, and writes the logs into tables and a new MANIFEST.
+  // An open deletes the unused tables, and writes classic-level's logs and the MANIFEST anew.
   const freed = bytesOf(tablesIn(fileSystem, statePath, kernel)?.unused ?? []);
   const rewritten = fileSystem.list(statePath).filter((name) => /\.log$|^MANIFEST/.test(name));
   const needed = bytesOf(rewritten.map((name) => `${statePath}/${name}`)) + marginBytes;
-  return space.freeBytes + freed >= needed ? 'scarce' : 'none';
+  return space.freeBytes + freed >= needed + unflushedBytes ? 'scarce' : 'none';
 }

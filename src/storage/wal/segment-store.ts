@@ -656,7 +656,7 @@ export class SegmentStore {
     return Math.min(smallStateBytes, this.#neededBytes(space), Math.ceil(space.totalBytes / 16));
   }
 
-  /** Bytes to reserve for the next open, which turns LevelDB's logs into tables. */
+  /** Bytes to reserve for the next open, which flushes the memtables that it replays. */
   get #reserveWanted(): number {
     const { reserveBytes } = this.#deps;
     if (reserveBytes === undefined || this.#isBallastDue) return 0;

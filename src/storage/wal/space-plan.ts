@@ -48,7 +48,7 @@ export type SpacePool = 'history' | 'spares' | 'ballast';
 
 /** Size of the first segment of a log, and of the shortest. */
 export const shortestSegmentBytes = 256 * KiB;
-/** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */
+/** Space that an open may need after a crash, to flush the memtables that it replays. */
 export const openBytes = 2 * limits.stateWriteBufferBytes;
 
 export interface SpaceMeasure {

@@ -249,6 +249,7 @@ async function serve(opening: StoreOpening, recovered: Recovered): Promise<Serve
     metrics,
     makeRoom: () => log.makeRoom(),
     findLog: () => findLog(recovered),
+    unappliedFrom: unappliedFrom(recovered),
     stalled: () => client.restartStalled(),
   });
   undo.add(() => renewal.close());
@@ -295,6 +296,12 @@ function stateServeOf({ shared }: StoreOpening, recovered: Recovered): StateServ
   const state = { statePath: stateDirectory(directory), meta: prepared.meta };
   const log = { stream: commandStream, lastIndex, directory, segmentBytes, tail, replayFrom };
   return { kind: 'store', ...state, ...log, metrics: shared.metrics.layout('themis_state_') };
+}
+
+/** The position in the log of the first record that the state lacked at the open. */
+function unappliedFrom({ report: { replayFrom, tail, segmentBytes } }: Recovered): number {
+  const { sequence, offset } = replayFrom ?? tail;
+  return sequence * segmentBytes + offset;
 }
 
 /** Locates the log, including all committed records. */
@@ -625,9 +632,9 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
       await backend.compute('prune-snapshots', { ...setting, kept, kind });
     },
     // A state that is ahead of the log after a power cut is refused at the next open.
-    syncState: async () => {
+    syncState: async (flushedIndex) => {
       if (options.durability === 'buffered') await log.sync();
-      return client.sync();
+      return flushedIndex ?? client.sync();
     },
     truncateLog: (index) => log.truncate(commandStream, index),
     logBytes: () => log.appendedBytes,

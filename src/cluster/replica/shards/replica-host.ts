@@ -588,7 +588,8 @@ export class ReplicaHost implements GroupListener {
     const isCurrent = () => replica === this.#replica && !this.#isClosed;
     const isWaiting = () => isCurrent() && node.isRunning && this.#failure.damage === null;
     const check = async (): Promise<void> => {
-      const query = { ...setting, statePath: stateDirectory(setting.directory) };
+      const unflushedBytes = replica.state.store.tables?.unflushedBytes() ?? 0;
+      const query = { ...setting, statePath: stateDirectory(setting.directory), unflushedBytes };
       const space = await backend
         .compute('reopen-space', query)
         .catch(harmless('the restore reports it'));

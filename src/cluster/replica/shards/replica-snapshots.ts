@@ -87,7 +87,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
       prune: async (kept, kind) => {
         await backend.compute('prune-snapshots', { ...setting, kept, kind });
       },
-      syncState: () => state.sync(),
+      syncState: async (flushedIndex) => flushedIndex ?? state.sync(),
       // `#compact` truncates the journal, up to the newest snapshot: other members hold copies.
       truncateLog: async () => undefined,
       logBytes: () => log.takenBytes,

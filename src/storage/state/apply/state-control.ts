@@ -16,6 +16,7 @@ const words = {
   signal: 64,
   syncWanted: 80,
   purgeWanted: 81,
+  durableWanted: 82,
   syncDone: 96,
   stop: 112,
   failed: 128,
@@ -57,8 +58,9 @@ export class StateControl {
     Atomics.store(this.words, words.committed, position | 0);
   }
 
-  /** Asks for everything committed so far to be applied and made durable; see `syncDone`. */
-  requestSync(): number {
+  /** Asks for everything committed so far to be applied, and perhaps durable; see `syncDone`. */
+  requestSync(isDurable = true): number {
+    if (isDurable) Atomics.store(this.words, words.durableWanted, this.#syncWanted + 1);
     const wanted = Atomics.add(this.words, words.syncWanted, 1) + 1;
     this.wake();
     return wanted | 0;
@@ -146,7 +148,16 @@ export class StateControl {
   }
 
   get syncWanted(): number {
+    return this.#syncWanted;
+  }
+
+  get #syncWanted(): number {
     return Atomics.load(this.words, words.syncWanted);
+  }
+
+  /** Whether a request that is not done asks for durability. Load it after `syncWanted`. */
+  get isDurableWanted(): boolean {
+    return ((Atomics.load(this.words, words.durableWanted) - this.syncDone) | 0) > 0;
   }
 
   get purgeWanted(): number {
@@ -171,8 +182,11 @@ export class StateControl {
     Atomics.store(this.words, words.purgeDone, request);
   }
 
-  publishSynced(request: number, index: number): void {
+  publishSynced(index: number): void {
     Atomics.store(this.#longs, longs.syncedIndex, BigInt(index));
+  }
+
+  publishDone(request: number): void {
     Atomics.store(this.words, words.syncDone, request);
     this.#report();
   }

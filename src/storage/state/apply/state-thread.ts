@@ -23,6 +23,7 @@ export interface StateLoopDeps {
   readonly liveSnapshots: LiveSnapshots;
   /** Records in the log's files that the state lacks; applied before those of the ring. */
   readonly replay?: LogReplay;
+  readonly replayed?: () => Promise<void> | undefined;
 }
 
 /** A batch that is being written. */
@@ -104,6 +105,7 @@ export class StateLoop {
     if (more) return;
     replay.close();
     this.#replay = null;
+    await this.#deps.replayed?.();
   }
 
   async #applyCommitted(): Promise<void> {
@@ -168,9 +170,12 @@ export class StateLoop {
 
   async #sync(request: number): Promise<void> {
     const { applier, control } = this.#deps;
-    await applier.flush({ sync: true });
-    assert(applier.syncedIndex === applier.appliedIndex, 'a sync covers every applied record');
-    control.publishSynced(request, applier.syncedIndex);
+    if (control.isDurableWanted) {
+      await applier.flush({ sync: true });
+      assert(applier.syncedIndex === applier.appliedIndex, 'a sync covers every applied record');
+      control.publishSynced(applier.syncedIndex);
+    }
+    control.publishDone(request);
   }
 
   /** Prunes one part of the history, if snapshots were closed since the last pass. */

@@ -18,7 +18,13 @@ import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
 import { assert, bufferOf, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { nodeTimers, whenReleased } from '../../../runtime/io/index.js';
+import {
+  type FileSystem,
+  nodeTimers,
+  unlessRefused,
+  whenReleased,
+  withFile,
+} from '../../../runtime/io/index.js';
 import {
   type FolderFiles,
   openError,
@@ -87,11 +93,29 @@ export async function openClassic(
   const mayBeHeld = (error: unknown) => openError(path, error).code === 'THEMIS_IO';
   await whenReleased(() => level.open(options), mayBeHeld);
   try {
-    return new ClassicStore(level, rawLevel(level), watchBorders(path, files));
+    const sync = () => syncLogs(files.fileSystem, path);
+    return new ClassicStore(level, watchBorders(path, files), sync);
   } catch (error) {
     await level.close();
     throw error;
   }
+}
+
+/**
+ * Makes every log of a LevelDB folder durable, with its name. A synced write of LevelDB 1.20 syncs
+ * the newest log alone (db_impl.cc, `Write`). The log before it was closed without a sync
+ * (`MakeRoomForWrite`) and counts until its table is written. A log that is deleted meanwhile is
+ * not needed: LevelDB syncs the table, the folder and the MANIFEST first (`BuildTable`,
+ * `LogAndApply`).
+ */
+function syncLogs(fileSystem: FileSystem, path: string): void {
+  for (const name of fileSystem.list(path)) {
+    if (!/^\d+\.log$/.test(name)) continue;
+    const sync = () =>
+      withFile(fileSystem, `${path}/${name}`, { access: 'read' }, (log) => log.sync());
+    unlessRefused(sync, 'ENOENT');
+  }
+  fileSystem.syncDirectory(path);
 }
 
 class ClassicStore implements KeyValueStore {
@@ -99,13 +123,15 @@ class ClassicStore implements KeyValueStore {
   readonly #raw: RawLevel;
   readonly #iterators: LevelIterators;
   readonly #borders: TableBorders;
+  readonly #syncLogs: () => void;
   readonly #timers = nodeTimers();
 
-  constructor(level: ClassicLevel<Buffer, Buffer>, raw: RawLevel, borders: TableBorders) {
+  constructor(level: ClassicLevel<Buffer, Buffer>, borders: TableBorders, sync: () => void) {
     this.#level = level;
-    this.#raw = raw;
+    this.#raw = rawLevel(level);
     this.#iterators = new LevelIterators(level);
     this.#borders = borders;
+    this.#syncLogs = sync;
   }
 
   batch(): KeyValueBatch {
@@ -120,6 +146,7 @@ class ClassicStore implements KeyValueStore {
       .finally(() => this.#checked(null));
     // A compaction of one key takes all tables that have it, and so ends a split.
     for (const key of this.#borders.splitKeys) await this.compact(key, key);
+    if (options.sync) this.#syncLogs();
   }
 
   get(key: Uint8Array): Promise<Buffer | undefined> {

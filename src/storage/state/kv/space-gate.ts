@@ -7,6 +7,9 @@
  * while less is free than a memtable takes when it is written out; they stay in the log, and reads
  * find them in the pending index. Deletes wait, too: the log reserves space for them.
  *
+ * With the addon, a batch that stays in the memtable needs no space, and never waits. So an open on
+ * a full disk can replay the memtable that a crash has lost.
+ *
  * A small batch waits only briefly: it may hold the deletions that free space on a disk that others
  * have filled. A trial write checks for room, because a full btrfs reports no free space.
  */
@@ -67,7 +70,8 @@ function gated(store: KeyValueStore, gate: SpaceGate): KeyValueStore {
     batch: () => new SizedBatch(store.batch()),
     write: async (batch, { sync }) => {
       assert(batch instanceof SizedBatch, 'a batch of this store');
-      if (!gate.isOpen()) {
+      const touchesFile = () => sync || (store.tables?.isMemtableFull() ?? true);
+      if (!gate.isOpen() && touchesFile()) {
         await gate.opened(batch.bytes, () => store.write(store.batch(), { sync: false }));
       }
       return store.write(batch.inner, { sync });

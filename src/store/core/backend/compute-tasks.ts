@@ -50,9 +50,9 @@ import {
   takeDigest,
   takeSnapshot,
 } from '../state/snapshot-tasks.js';
-import { adoptMovedState, copyState, stateDirectory } from '../state/state-copy.js';
+import { adoptMovedState, stateDirectory } from '../state/state-copy.js';
 import { prepareState, type StatePrepare } from '../state/state-prepare.js';
-import { rebuildState } from '../state/state-rebuild.js';
+import { rebuildState, reopenState } from '../state/state-rebuild.js';
 import { asideSnapshotPaths } from '../state/state-sources.js';
 import { copyPath, pruneIncoming, tableCopyTasks } from '../state/table-copy.js';
 
@@ -132,7 +132,7 @@ const tasks = {
   'prune-snapshots': pruneAll,
   'plan-compaction': nextCompactionStep,
   'reopen-space': reopenSpace,
-  'copy-state': copyState,
+  'reopen-state': reopenState,
   'rebuild-state': rebuildState,
   /** No handle may have the folder open. */
   'remove-state': ({ statePath }: { statePath: string }, { stores }) => stores.remove(statePath),

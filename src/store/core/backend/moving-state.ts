@@ -1,15 +1,15 @@
 /**
  * A state that begins on the event loop, and moves to the state thread once it has work for one:
- * `limits.lightApplyBytesMax` of records, or what would block: a sync, or the trial writes on a
- * full disk. To its driver it is a thread.
+ * `limits.lightApplyBytesMax` of records, or a sync, whose trial write on a full disk would block.
+ * To its driver it is a thread.
  *
  * Invariant: one loop runs at a time. The next begins where the last has closed its LevelDB handle.
  */
 import { MiB } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { keepProcessAlive, nodeFileSystem } from '../../../runtime/io/index.js';
+import { keepProcessAlive } from '../../../runtime/io/index.js';
 import { outcomeOf, type ThreadPart } from '../../../runtime/pool/index.js';
-import { lacksSpaceForState, StateControl } from '../../../storage/state/index.js';
+import { StateControl } from '../../../storage/state/index.js';
 import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
 import type { StateThread, StateThreadEvent } from '../state/state-thread-driver.js';
 import { runState, type StateArgument } from './run-state.js';
@@ -37,9 +37,7 @@ export class MovingState implements StateThread {
 
   /** Starts the loop on the event loop. */
   open(argument: StateArgument): Promise<void> {
-    const { control, serve } = argument;
-    const isFull = () => lacksSpaceForState(nodeFileSystem(), serve.statePath);
-    return this.#runHere(argument, new LightOrders(control, limits.lightApplyBytesMax, isFull));
+    return this.#runHere(argument, new LightOrders(argument.control, limits.lightApplyBytesMax));
   }
 
   #runHere(argument: StateArgument, orders: LightOrders): Promise<void> {
@@ -76,7 +74,7 @@ export class MovingState implements StateThread {
       return;
     }
     // The process may lack file descriptors. An error of the state itself comes again here.
-    const orders = new LightOrders(argument.control, retryBytes, () => false);
+    const orders = new LightOrders(argument.control, retryBytes);
     const ended = await outcomeOf(() => this.#runHere(argument, orders));
     if (ended.kind === 'ok') return;
     this.reported({ ended });
@@ -96,24 +94,20 @@ class LightOrders extends StateControl {
   readonly #bytesMax: number;
   readonly #from = super.committedPosition;
   readonly #syncWanted = super.syncWanted;
-  readonly #isFull: () => boolean;
   #committed = this.#from;
-  #wasFull = false;
 
-  constructor(buffer: SharedArrayBuffer, bytesMax: number, isFull: () => boolean) {
+  constructor(buffer: SharedArrayBuffer, bytesMax: number) {
     super(buffer);
     this.#bytesMax = bytesMax;
-    this.#isFull = isFull;
   }
 
   get isOutgrown(): boolean {
     const bytes = unitsBetween(this.#from, super.committedPosition) * unitBytes;
-    return this.#wasFull || bytes > this.#bytesMax || super.syncWanted !== this.#syncWanted;
+    return bytes > this.#bytesMax || super.syncWanted !== this.#syncWanted;
   }
 
   override get committedPosition(): number {
     const committed = super.committedPosition;
-    if (committed !== this.#committed) this.#wasFull ||= this.#isFull();
     if (!this.isOutgrown) this.#committed = committed;
     return this.#committed;
   }

@@ -5,6 +5,7 @@ import { outcomeOf } from '../../../runtime/pool/index.js';
 import {
   gatedStores,
   LiveSnapshots,
+  lacksSpaceForState,
   levelStores,
   StateControl,
   writePace,
@@ -30,6 +31,7 @@ export async function runState(
 ): Promise<void> {
   const fileSystem = loadFileSystem(argument.kernel);
   const control = new StateControl(argument.control);
+  const { statePath } = argument.serve;
   const isStopping = () => control.stopWanted;
   const stalled = (isStalled: boolean) => control.publishStalled(isStalled);
   const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping, stalled };
@@ -44,13 +46,17 @@ export async function runState(
     ring: argument.ring,
     control: orders,
     liveSnapshots: new LiveSnapshots(argument.liveSnapshots),
+    // Otherwise a program that never closes its store would replay more at each start.
+    replayed: async ({ tables }) => {
+      if (!tables?.unflushedBytes() || lacksSpaceForState(fileSystem, statePath)) return;
+      await tables.flush();
+    },
     staging: () => alignedBytes(stagingBytes),
     unreferenced: (blobs) => report({ unreferenced: blobs.map(({ manifest }) => manifest) }),
   });
   void outcomeOf(async () => {
     try {
       await loop.run();
-      await store.tables?.prepareReopen();
       return applier.meta;
     } finally {
       await store.close();

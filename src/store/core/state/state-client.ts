@@ -236,33 +236,38 @@ export class StateClient {
 
   /** Makes the applied records durable; resolves with the durable index. */
   async sync(): Promise<number> {
+    await this.#turn({ isDurable: true });
+    return this.#control.syncedIndex;
+  }
+
+  /** Resolves after a turn of the loop that has applied the committed records. */
+  async #turn({ isDurable = false } = {}): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     if (this.#isClosing && this.isStalled) throw noSpaceForState();
-    const request = this.#control.requestSync();
+    const request = this.#control.requestSync(isDurable);
     const done = new Promise<void>((resolve, reject) => {
       this.#syncs.set(request, { index: 0, resolve, reject });
     });
     this.#driver.wake();
     this.#watch();
     await done;
-    return this.#control.syncedIndex;
   }
 
   /** Resolves when the history of the snapshots that are closed now has been removed. */
   async whenPruned(snapshots: LiveSnapshots): Promise<void> {
     const { released } = snapshots;
-    // The loop prunes after each sync, and only a sync can be awaited.
+    // The loop prunes a part in each turn.
     while (snapshots.historyRecords > 0 && ((this.#control.pruned - released) | 0) < 0) {
-      await this.sync();
+      await this.#turn();
     }
   }
 
   /** Removes from the expiry list the keys whose values were deleted or replaced so far. */
   async purgeExpiries(): Promise<void> {
     // The pass must not begin before the committed records are applied.
-    await this.sync();
+    await this.#turn();
     const request = this.#control.requestPurge();
-    while (((this.#control.purgeDone - request) | 0) < 0) await this.sync();
+    while (((this.#control.purgeDone - request) | 0) < 0) await this.#turn();
   }
 
   /** Before a close: ends all waits for disk space. */

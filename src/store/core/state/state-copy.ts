@@ -3,7 +3,7 @@
  * The next open gives the newest one the usual name.
  */
 import { codeOf } from '../../../runtime/base/index.js';
-import { copyFolder, type FileSystem, removeFolder } from '../../../runtime/io/index.js';
+import { copyFolder, type FileSystem } from '../../../runtime/io/index.js';
 import { type FolderFiles, removeUnusedTables } from '../../../storage/tables/index.js';
 import { stateCopyingName } from '../folder/folder-kind.js';
 
@@ -47,7 +47,6 @@ export function adoptMovedState(fileSystem: FileSystem, directory: string): void
 export interface StateCopy {
   readonly directory: string;
   readonly from: string;
-  readonly to: string;
   /**
    * Deletes the unused tables of the failed LevelDB first, because an earlier copy found no space.
    */
@@ -55,27 +54,22 @@ export interface StateCopy {
 }
 
 /**
- * Hard-links the tables and logs of a failed LevelDB into another folder, and copies its MANIFEST;
+ * Hard-links the tables and logs of a failed LevelDB into `copyingPath`, and copies its MANIFEST;
  * LevelDB never changes a table. Returns false if LevelDB changed the MANIFEST meanwhile.
  */
 export async function copyState(
-  { directory, from, to, isSpaceShort }: StateCopy,
+  { directory, from, isSpaceShort }: StateCopy,
   { fileSystem, kernel }: FolderFiles,
 ): Promise<boolean> {
-  const copying = copyingPath(directory);
-  for (const left of [copying, to]) await removeFolder(left);
   if (isSpaceShort) removeUnusedTables(fileSystem, from, kernel);
   const before = manifestsOf(fileSystem, from);
   try {
-    await copyFolder(from, copying, (name) => /\.(?:ldb|sst|log)$/.test(name));
+    await copyFolder(from, copyingPath(directory), (name) => /\.(?:ldb|sst|log)$/.test(name));
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return false;
     throw error;
   }
-  if (manifestsOf(fileSystem, from) !== before) return false;
-  fileSystem.rename(copying, to);
-  fileSystem.syncDirectory(directory);
-  return true;
+  return manifestsOf(fileSystem, from) === before;
 }
 
 function manifestsOf(fileSystem: FileSystem, path: string): string {

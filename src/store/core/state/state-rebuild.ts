@@ -1,10 +1,17 @@
 /**
- * Rebuilds a state beside a damaged one that still serves reads. It applies a snapshot and the log
- * up to the damaged state's last record, and keeps the replaced values that open snapshots read.
+ * Builds a state beside a failed one that still serves reads. It begins with a snapshot if the
+ * state is damaged, and otherwise with the state's own tables. It then applies the log up to the
+ * failed state's last record, and keeps the replaced values that open snapshots read.
  */
 import { ThemisError } from '../../../runtime/base/index.js';
 import { alignedBytes, unchangedFiles } from '../../../runtime/io/index.js';
-import { Applier, LiveSnapshots, LogReplay } from '../../../storage/state/index.js';
+import {
+  Applier,
+  historyRange,
+  LiveSnapshots,
+  LogReplay,
+  readMeta,
+} from '../../../storage/state/index.js';
 import type { StateDamage } from '../../../storage/tables/index.js';
 import {
   type Identity,
@@ -17,27 +24,37 @@ import type { LogLocation } from '../log/log-service.js';
 import { commandStream, stagingBytes } from '../log/log-terms.js';
 import { removeCorruptionMarker } from './corruption-marker.js';
 import { checkStop, findSnapshots, type StoredSnapshot } from './snapshot-tasks.js';
-import { copyingPath } from './state-copy.js';
+import { copyingPath, copyState, type StateCopy } from './state-copy.js';
 import { prepareState } from './state-prepare.js';
 import type { StateDeps } from './state-service.js';
 
 /** Plain data, sent between threads. */
-export interface StateRebuild {
+export interface StateReplay {
   /** The data folder. */
   readonly directory: string;
   readonly identity: Identity;
-  /** Folders of the damaged state, and of the new one. */
+  /** Folders of the failed state, and of the new one. */
   readonly from: string;
   readonly to: string;
   readonly log: LogLocation;
-  readonly damage: StateDamage;
-  /** The last record that the damaged state had applied. */
+  /** The last record that the failed state had applied. */
   readonly appliedIndex: number;
   /** Versions that open snapshots read. */
   readonly versions: Float64Array;
   /** Its first word is set to 1 when the store closes. */
   readonly stop: Int32Array;
 }
+
+export interface StateRebuild extends StateReplay {
+  readonly damage: StateDamage;
+}
+
+export interface StateReopen extends StateReplay, StateCopy {
+  /** The tables have every record before this position of the log, which may be damaged there. */
+  readonly unappliedFrom: number;
+}
+
+type BuildDeps = StateDeps & { readonly checkStop: () => void };
 
 export interface RebuiltState {
   readonly from: string;
@@ -57,52 +74,79 @@ interface ReplayStart {
  * Returns null when the store closes meanwhile. Throws THEMIS_SNAPSHOT_CORRUPT and
  * THEMIS_LOG_CORRUPT when snapshots and log do not have all of the state.
  */
-export async function rebuildState(
-  rebuild: StateRebuild,
+export function rebuildState(rebuild: StateRebuild, deps: StateDeps): Promise<RebuiltState | null> {
+  return buildBeside(rebuild, deps, async (statePath, building) => {
+    const { directory, identity, appliedIndex, damage } = rebuild;
+    const starts = logStarts(rebuild.log, deps);
+    const logStart = (starts.at(-1)?.firstIndex ?? appliedIndex + 1) - 1;
+    const sources = { logStart, snapshots: snapshotsFor(rebuild, deps), serving: rebuild.from };
+    const prepare = { directory, identity, statePath, damage, ...sources };
+    const { appliedIndex: firstVersion } = (await prepareState(prepare, building)).meta;
+    const historyRecords = await catchUp(statePath, starts, rebuild, building);
+    const from = firstVersion === 0 ? 'the log' : `the snapshot of ${firstVersion} and the log`;
+    return { from, firstVersion, historyRecords };
+  }).then((built) => {
+    if (built !== null) removeCorruptionMarker(deps.fileSystem, rebuild.directory);
+    return built;
+  });
+}
+
+/**
+ * For a LevelDB that could not write its memtables, which only the log has besides. Returns null
+ * when its tables change or the store closes meanwhile. Throws THEMIS_LOG_CORRUPT.
+ */
+export function reopenState(
+  reopen: StateReopen,
   deps: StateDeps,
-): Promise<RebuiltState | null> {
-  const { directory, to, stop } = rebuild;
+): Promise<Pick<RebuiltState, 'historyRecords'> | null> {
+  return buildBeside(reopen, deps, async (statePath, building) => {
+    if (!(await copyState(reopen, deps))) return null;
+    const starts = logStarts(reopen.log, deps).map(({ position, firstIndex }) => {
+      return { position: Math.max(position, reopen.unappliedFrom), firstIndex };
+    });
+    return { historyRecords: await catchUp(statePath, starts, reopen, building) };
+  });
+}
+
+/** The new state gets its name, and so replaces the old one at an open, only once it is complete. */
+async function buildBeside<T>(
+  { directory, to, stop }: StateReplay,
+  deps: StateDeps,
+  build: (statePath: string, deps: BuildDeps) => Promise<T | null>,
+): Promise<T | null> {
   const { stores, fileSystem } = deps;
   const statePath = copyingPath(directory);
   for (const left of [statePath, to]) stores.remove(left);
   try {
-    const built = await buildIn(statePath, rebuild, { ...deps, checkStop: () => checkStop(stop) });
+    const built = await build(statePath, { ...deps, checkStop: () => checkStop(stop) });
+    if (built === null) return null;
     stores.rename(statePath, to);
     fileSystem.syncDirectory(directory);
-    removeCorruptionMarker(fileSystem, directory);
     return built;
   } catch (error) {
-    // The unfinished state may be all that fills the disk.
-    stores.remove(statePath);
     if (Atomics.load(stop, 0) !== 0) return null;
     throw error;
+  } finally {
+    // An unfinished state may be all that fills the disk.
+    stores.remove(statePath);
   }
 }
 
-async function buildIn(
+/** Brings a closed state up to the failed one, durably. Returns its number of history records. */
+async function catchUp(
   statePath: string,
-  rebuild: StateRebuild,
-  deps: StateDeps & { readonly checkStop: () => void },
-): Promise<RebuiltState> {
-  const { directory, identity, appliedIndex, versions, damage } = rebuild;
-  const starts = logStarts(rebuild.log, deps);
-  const logStart = (starts.at(-1)?.firstIndex ?? appliedIndex + 1) - 1;
-  const snapshots = snapshotsFor(rebuild, deps);
-  const prepare = {
-    directory,
-    identity,
-    statePath,
-    damage,
-    logStart,
-    snapshots,
-    serving: rebuild.from,
-  };
-  const { meta } = await prepareState(prepare, deps);
-  const live = new LiveSnapshots();
-  for (const version of versions) live.acquire(version);
+  starts: readonly ReplayStart[],
+  order: StateReplay,
+  deps: BuildDeps,
+): Promise<number> {
+  const { kernel } = deps;
   const store = await deps.stores.open(statePath);
   try {
-    const { kernel } = deps;
+    const live = new LiveSnapshots();
+    for (const version of order.versions) live.acquire(version);
+    // The failed state may have removed some of them, in the memtables that it has lost.
+    live.setHistoryRecords((await store.countKeys(historyRange, Number.POSITIVE_INFINITY)).keys);
+    const meta = await readMeta(store, kernel);
     const applier = new Applier({
       store,
       kernel,
@@ -112,33 +156,27 @@ async function buildIn(
     });
     await applier.load();
     const start = starts.find(({ firstIndex }) => firstIndex <= meta.appliedIndex + 1);
-    if (start !== undefined) await replay(applier, start, rebuild, deps);
+    if (start !== undefined) await replay(applier, start, order, deps);
+    const { appliedIndex } = applier;
+    if (appliedIndex < order.appliedIndex) throw tooShort(appliedIndex, order.appliedIndex);
+    while (await applier.prune()) deps.checkStop();
     await applier.flush({ sync: true });
-    if (applier.appliedIndex < appliedIndex) throw tooShort(applier.appliedIndex, appliedIndex);
+    return live.historyRecords;
   } finally {
     await store.close();
   }
-  const { appliedIndex: firstVersion } = meta;
-  const from = firstVersion === 0 ? 'the log' : `the snapshot of ${firstVersion} and the log`;
-  return { from, firstVersion, historyRecords: live.historyRecords };
 }
 
-/** Applies the log up to the damaged state's last record. */
 async function replay(
   applier: Applier,
   { position }: ReplayStart,
-  { log, appliedIndex: upTo }: StateRebuild,
-  deps: StateDeps & { readonly checkStop: () => void },
+  { log, appliedIndex: upTo }: StateReplay,
+  deps: BuildDeps,
 ): Promise<void> {
   const staging = alignedBytes(stagingBytes);
   const reader = new LogReader({ ...deps, ...log, staging }, position);
-  const records = new LogReplay({
-    reader,
-    applier,
-    stream: commandStream,
-    limit: log.limit,
-    upTo,
-  });
+  const { limit } = log;
+  const records = new LogReplay({ reader, applier, stream: commandStream, limit, upTo });
   try {
     while (applier.appliedIndex < upTo && (await records.step())) deps.checkStop();
   } finally {

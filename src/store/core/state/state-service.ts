@@ -75,6 +75,8 @@ export interface ServeDeps extends StateDeps {
   readonly liveSnapshots: LiveSnapshots;
   /** Allocates the buffer for reading the log; called only if the state lacks records. */
   readonly staging: (segmentBytes: number) => Uint8Array;
+  /** Called once the state has the records of the log's files; the ring waits meanwhile. */
+  readonly replayed?: (store: KeyValueStore) => Promise<void>;
   /** Called with blobs that no readable value refers to any more. */
   readonly unreferenced: (blobs: readonly BlobReference[]) => void;
 }
@@ -104,7 +106,8 @@ export async function serveState(start: StateServe, deps: ServeDeps): Promise<Se
   });
   const replay = start.kind === 'store' ? replayOf(start, applier, deps) : null;
   const options = { control, ring: new RingReader(ring), applier, liveSnapshots };
-  const loop = new StateLoop(replay === null ? options : { ...options, replay });
+  const replayed = () => deps.replayed?.(store);
+  const loop = new StateLoop(replay === null ? options : { ...options, replay, replayed });
   return { loop, store, applier };
 }
 

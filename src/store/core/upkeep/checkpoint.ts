@@ -52,8 +52,11 @@ export interface CheckpointOptions {
   readonly prune: (kept: number, kind: SnapshotKind) => Promise<void>;
   /** Resolves when everything committed now is applied. */
   readonly whenApplied: () => Promise<void>;
-  /** Makes the applied state durable; resolves with its durable index. */
-  readonly syncState: () => Promise<number>;
+  /**
+   * Makes the applied state durable; resolves with its durable index. `flushedIndex` is that of
+   * tables which the state has just written, and then suffices.
+   */
+  readonly syncState: (flushedIndex?: number) => Promise<number>;
   readonly truncateLog: (index: number) => Promise<void>;
   /** Bytes of log written since the open; never decreases. */
   readonly logBytes: () => number;
@@ -414,7 +417,7 @@ export class Checkpoint {
     const kept = written.kind === 'links' || this.#spaceLeft === 0 ? 1 : request.copies;
     this.#snapshots = [written, ...older].slice(0, kept);
     await options.prune(kept, written.kind);
-    const applied = await options.syncState();
+    const applied = await options.syncState(written.kind === 'links' ? written.index : undefined);
     const oldest = this.#snapshots[kept - 1]?.index ?? 0;
     const needless = Math.min(oldest, applied);
     assert(needless <= written.index, 'the log is truncated only up to a snapshot');

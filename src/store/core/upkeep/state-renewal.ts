@@ -5,8 +5,10 @@
  * until all handles of its folder are closed. Reads need their handle. So the state moves to a new
  * folder, and reads follow:
  *
- *   no space   a new LevelDB opens the same tables there
- *   damage     the state is rebuilt from a snapshot and the log (state-rebuild.ts)
+ *   no space   a new LevelDB opens the same tables there, and the log replaces the memtables
+ *   damage     the state is rebuilt from a snapshot and the log
+ *
+ * state-rebuild.ts builds both.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
@@ -25,6 +27,7 @@ import type { ComputeTarget } from '../backend/compute-tasks.js';
 import type { LogLocation } from '../log/log-service.js';
 import type { EngineMetrics } from '../metrics/metric-catalog.js';
 import { stateDirectory } from '../state/state-copy.js';
+import type { StateReplay } from '../state/state-rebuild.js';
 import type { StateRepair } from './state-repair.js';
 
 /** Delay before the second attempt; it doubles up to the maximum. */
@@ -49,6 +52,8 @@ export interface StateRenewalDeps {
   readonly makeRoom: () => Promise<void>;
   /** Locates the log, including all committed records. */
   readonly findLog: () => Promise<LogLocation>;
+  /** See StateReopen. */
+  readonly unappliedFrom: number;
   /** Called whenever the new state has found no disk space. */
   readonly stalled: () => void;
 }
@@ -124,7 +129,7 @@ export class StateRenewal {
     for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(retryMs, 2 * pauseMs), retryMsMax)) {
       if (pauseMs > 0) await pause(timers, pauseMs);
       const renewed = await this.#attempt(clock.monotonicMs() < untilMs, () =>
-        isTransient(why) ? this.#copy(pauseMs > 0) : this.#rebuild(why, isWanted),
+        isTransient(why) ? this.#reopen(pauseMs > 0, isWanted) : this.#rebuild(why, isWanted),
       );
       if (renewed !== null) return renewed;
       if (!isWanted()) throw why;
@@ -143,55 +148,66 @@ export class StateRenewal {
     }
   }
 
-  async #copy(isSpaceShort: boolean): Promise<RenewedState | null> {
-    const { backend, setting } = this.#deps;
-    const copy = { ...setting, from: this.path, to: this.#nextPath, isSpaceShort };
-    return (await backend.compute('copy-state', copy)) ? this.#switchToNext() : null;
+  async #reopen(isSpaceShort: boolean, isWanted: () => boolean): Promise<RenewedState | null> {
+    const { backend, unappliedFrom } = this.#deps;
+    const built = await this.#build(isWanted, (order) =>
+      backend.compute('reopen-state', { ...order, isSpaceShort, unappliedFrom }),
+    );
+    return built && this.#switchToNext(built);
+  }
+
+  /** Runs a task that builds the next state; it stops once `isWanted` is false. */
+  async #build<T>(
+    isWanted: () => boolean,
+    task: (order: StateReplay & ComputeTarget) => Promise<T>,
+  ): Promise<T> {
+    const { backend, setting, control, liveSnapshots, findLog } = this.#deps;
+    const { appliedIndex } = control;
+    // Snapshots opened later read `appliedIndex` or above, which the new state has.
+    const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
+    const stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    const checks = backend.timers.every(retryMs, () => Atomics.store(stop, 0, isWanted() ? 0 : 1));
+    try {
+      const state = { ...setting, from: this.path, to: this.#nextPath, appliedIndex, versions };
+      return await task({ ...state, stop, log: await findLog() });
+    } finally {
+      checks.cancel();
+    }
   }
 
   async #rebuild(why: ThemisError, isWanted: () => boolean): Promise<RenewedState | null> {
-    const { backend, setting, liveSnapshots, findLog, repair, metrics } = this.#deps;
+    const { backend, repair, metrics } = this.#deps;
     const { appliedIndex } = this.#deps.control;
     const { clock, timers } = backend;
     while (clock.monotonicMs() < this.#restsUntilMs && isWanted()) await pause(timers, retryMs);
-    const beganMs = clock.monotonicMs();
-    const stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-    const stopChecks = timers.every(retryMs, () => Atomics.store(stop, 0, isWanted() ? 0 : 1));
+    const [beganMs, path] = [clock.monotonicMs(), this.path];
     try {
-      // Snapshots opened later read `appliedIndex` or above, which the rebuilt state has.
-      const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
-      const state = { ...setting, from: this.path, to: this.#nextPath, appliedIndex, versions };
-      const rebuild = { ...state, stop, damage: damageBehind(why), log: await findLog() };
-      const built = await backend.compute('rebuild-state', rebuild);
+      const built = await this.#build(isWanted, (order) =>
+        backend.compute('rebuild-state', { ...order, damage: damageBehind(why) }),
+      );
       if (built === null) return null;
-      const { from, firstVersion, historyRecords } = built;
-      const renewed = await this.#switchToNext(() => {
-        liveSnapshots.startAt(firstVersion);
-        // Running reads still use the history of the old state.
-        const records = Math.max(historyRecords, liveSnapshots.historyRecords);
-        liveSnapshots.setHistoryRecords(records);
-      });
+      const { from } = built;
+      const renewed = await this.#switchToNext(built);
       this.#rebuilds++;
       this.#last = { why: why.message, from };
       this.#lastCause = { code: why.code, hints: why.hints, appliedIndex };
       repair.stateSound();
       metrics.stateRebuilds.inc();
       const what = `it was rebuilt from ${from}: ${why.message}`;
-      backend.events.repaired({ kind: 'state', path: state.from, what });
+      backend.events.repaired({ kind: 'state', path, what });
       return renewed;
     } catch (error) {
       repair.rebuildFailed(why, error);
       throw isTransient(error) ? error : cannotRebuild(why, error);
     } finally {
-      stopChecks.cancel();
       const nowMs = clock.monotonicMs();
       this.#restsUntilMs = nowMs + restFactor * (nowMs - beganMs);
     }
   }
 
-  /** Switches reads to the next folder; `before` is called in the same tick. */
-  async #switchToNext(before = (): void => undefined): Promise<RenewedState> {
-    const { backend, handle, control } = this.#deps;
+  /** Switches reads to the next folder; see RebuiltState. */
+  async #switchToNext(built: { firstVersion?: number; historyRecords: number }) {
+    const { backend, handle, control, liveSnapshots } = this.#deps;
     const [from, statePath] = [this.path, this.#nextPath];
     const store = await backend.openReadHandle(statePath, { hasGroups: true });
     const meta = await readStateMeta(store, backend.kernel.kernel);
@@ -202,7 +218,9 @@ export class StateRenewal {
       throw new ThemisError('THEMIS_STATE_CORRUPT', message);
     }
     this.#number++;
-    before();
+    if (built.firstVersion !== undefined) liveSnapshots.startAt(built.firstVersion);
+    // Running reads still use the history of the old state.
+    liveSnapshots.setHistoryRecords(Math.max(built.historyRecords, liveSnapshots.historyRecords));
     this.#leave(from, handle.switchTo(store));
     return { statePath, meta };
   }

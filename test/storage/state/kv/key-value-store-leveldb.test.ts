@@ -45,7 +45,7 @@ testIf(addonFile !== null, 'the addon')(
 /** Number of tables after many gets that each look into both of two tables. */
 async function tablesAfterGets(kernel: string | undefined): Promise<number> {
   const [stores, place] = [levelStores(nodeFileSystem(), kernel), nextPath()];
-  // Each open turns the log into a table.
+  // Each close or open writes a table.
   for (const keys of ['amz', 'az']) {
     const store = await stores.open(place);
     const batch = store.batch();
@@ -86,33 +86,6 @@ for (const [name, kernel] of Object.entries(bindings)) {
 
   keyValueStoreContract(testBinding, name, () => ({ stores, path: nextPath }));
 
-  powerCutContract(testBinding, name, 12, () => {
-    /** Bytes of each log that a sync made durable. */
-    const durable = new Map<string, number>();
-    const files = new FaultyFileSystem(nodeFileSystem(), {
-      onCall: ({ operation, path: file }, phase) => {
-        if (operation !== 'sync' || phase === 'before') return;
-        durable.set(path.basename(file), fs.statSync(file).size);
-      },
-    });
-    return {
-      stores: levelStores(files, kernel),
-      path: nextPath,
-      valueBytes: 3 * MiB,
-      powerCut: (place, random) => {
-        for (const name of fs.readdirSync(place).filter((one) => one.endsWith('.log'))) {
-          const log = path.join(place, name);
-          const least = durable.get(name) ?? 0;
-          const most = fs.statSync(log).size;
-          const some = least + random.below(most - least + 1);
-          fs.truncateSync(log, [least, some, most][random.below(3)]);
-        }
-        assert.is(repairLevelDb(nodeFileSystem(), place, portableKernel).kind, 'sound');
-        return stores.open(place);
-      },
-    };
-  });
-
   testBinding(
     `${name}: a write that fails ends the handle for writes, and reads go on`,
     async () => {
@@ -150,38 +123,84 @@ for (const [name, kernel] of Object.entries(bindings)) {
       }
     },
   );
-
-  testBinding(
-    `${name}: a synced write syncs every log that LevelDB has, and the folder`,
-    async () => {
-      const place = nextPath();
-      const files = new FaultyFileSystem(nodeFileSystem());
-      const store = await levelStores(files, kernel).open(place);
-      const logs = () => fs.readdirSync(place).filter((name) => name.endsWith('.log'));
-      const write = async (bytes: number, sync: boolean): Promise<void> => {
-        const batch = store.batch();
-        batch.put(Buffer.from('key'), Buffer.alloc(bytes));
-        await store.write(batch, { sync });
-      };
-      // LevelDB is writing the table of the older log when this ends.
-      while (logs().length < 2) await write(MiB, false);
-      const before = logs();
-      const synced = () =>
-        files.calls().flatMap(({ operation, path: file }) => {
-          return operation === 'sync' || operation === 'syncDirectory'
-            ? [path.relative(place, file)]
-            : [];
-        });
-      assert.equal(synced(), []);
-      await write(1, true);
-      const missing = before.filter((name) => !synced().includes(name) && logs().includes(name));
-      assert.equal(missing, []);
-      assert.ok(synced().length >= 2);
-      assert.is(synced().at(-1), '');
-      await store.close();
-    },
-  );
 }
+
+const classic = bindings['classic-level'];
+
+powerCutContract(test, 'classic-level', 12, () => {
+  /** Bytes of each log that a sync made durable. */
+  const durable = new Map<string, number>();
+  const files = new FaultyFileSystem(nodeFileSystem(), {
+    onCall: ({ operation, path: file }, phase) => {
+      if (operation !== 'sync' || phase === 'before') return;
+      durable.set(path.basename(file), fs.statSync(file).size);
+    },
+  });
+  return {
+    stores: levelStores(files, classic),
+    path: nextPath,
+    valueBytes: 3 * MiB,
+    powerCut: (place, random) => {
+      for (const name of fs.readdirSync(place).filter((one) => one.endsWith('.log'))) {
+        const log = path.join(place, name);
+        const least = durable.get(name) ?? 0;
+        const most = fs.statSync(log).size;
+        const some = least + random.below(most - least + 1);
+        fs.truncateSync(log, [least, some, most][random.below(3)]);
+      }
+      assert.is(repairLevelDb(nodeFileSystem(), place, portableKernel).kind, 'sound');
+      return levelStores(nodeFileSystem(), classic).open(place);
+    },
+  };
+});
+
+powerCutContract(testAddon, 'addon', 6, () => {
+  const stores = levelStores(nodeFileSystem());
+  // The close of a folder that was moved flushes nothing, and tables are synced before they count.
+  const open = async (place: string) => {
+    const store = await stores.open(place);
+    const close = store.close.bind(store);
+    store.close = async () => {
+      fs.renameSync(place, `${place}-cut`);
+      fs.mkdirSync(place);
+      await close();
+    };
+    return store;
+  };
+  const powerCut = (place: string) => {
+    assert.equal(fs.readdirSync(place), [], "the path may be another store's");
+    return stores.open(`${place}-cut`);
+  };
+  return { stores: { ...stores, open }, path: nextPath, valueBytes: KiB, powerCut };
+});
+
+test('classic-level: a synced write syncs every log that LevelDB has, and the folder', async () => {
+  const place = nextPath();
+  const files = new FaultyFileSystem(nodeFileSystem());
+  const store = await levelStores(files, classic).open(place);
+  const logs = () => fs.readdirSync(place).filter((name) => name.endsWith('.log'));
+  const write = async (bytes: number, sync: boolean): Promise<void> => {
+    const batch = store.batch();
+    batch.put(Buffer.from('key'), Buffer.alloc(bytes));
+    await store.write(batch, { sync });
+  };
+  // LevelDB is writing the table of the older log when this ends.
+  while (logs().length < 2) await write(MiB, false);
+  const before = logs();
+  const synced = () =>
+    files.calls().flatMap(({ operation, path: file }) => {
+      return operation === 'sync' || operation === 'syncDirectory'
+        ? [path.relative(place, file)]
+        : [];
+    });
+  assert.equal(synced(), []);
+  await write(1, true);
+  const missing = before.filter((name) => !synced().includes(name) && logs().includes(name));
+  assert.equal(missing, []);
+  assert.ok(synced().length >= 2);
+  assert.is(synced().at(-1), '');
+  await store.close();
+});
 
 testAddon('a thread that is ended while its calls run leaves the folder to others', async () => {
   const place = nextPath();
@@ -317,7 +336,7 @@ const manyTables = `
   for (let i = 0; i < 100; i++) {
     const batch = store.batch();
     batch.put(Uint8Array.of(i >>> 8, i), value);
-    await store.write(batch);
+    await store.write(batch, { sync: false });
   }
   const { keys } = await store.countKeys({}, 1_000);
   const tables = readdirSync(process.argv[1]).filter((name) => name.endsWith('.ldb'));
