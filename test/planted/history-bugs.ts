@@ -21,10 +21,18 @@ export const historyBugs: readonly PlantedBug[] = [
   {
     name: 'a close drops the history of a watched store',
     file: 'src/store/core/log/watch-history.js',
-    find: '!this.#isRetained || this.#isWatched || this.#marking !== null',
+    find: '!this.#isRetained || this.isWatched',
     replace: '!this.#isRetained',
     test: 'test/crash/closing.test.js',
     expects: 'a close leaves the log of a watched store',
+  },
+  {
+    name: 'a node that rejoins empty keeps no history for a watch',
+    file: 'src/cluster/member/embedded/cluster-store.js',
+    find: 'isWatched && !deps.options.readOnly',
+    replace: 'false',
+    test: 'test/cluster/replica/node-rest.test.js',
+    expects: 'the mark of a watch keeps the logs',
   },
   {
     name: 'a sync of the state leaves its memtable in memory',

@@ -10,12 +10,15 @@ import {
   createClusterBackends,
 } from '../../store/core/index.js';
 
-export function openReplicas(options: ValidatedOptions, use: StoreUse): Promise<PublicStore> {
+export async function openReplicas(options: ValidatedOptions, use: StoreUse): Promise<PublicStore> {
   const createBackends = () => clusterBackendsFor(options, use);
   const opening = options.readOnly
     ? openScratchCluster(createBackends, options)
     : openClusterOn(createBackends(), options);
-  return opening.catch((error: unknown) => adviseSharing(error, options));
+  const store = await opening.catch((error: unknown) => adviseSharing(error, options));
+  // The next backup looks for foreign writes in the log. The first write waits behind the mark.
+  if (use.writesCopy === true) void store.watches.history?.markWatched();
+  return store;
 }
 
 /** The production backends of a cluster with these options. */

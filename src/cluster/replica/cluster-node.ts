@@ -30,13 +30,7 @@ import {
   type Undo,
 } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import {
-  type Network,
-  pause,
-  systemFailure,
-  type Transport,
-  within,
-} from '../../runtime/io/index.js';
+import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
 import { isShortCommand } from '../../storage/state/index.js';
@@ -49,16 +43,17 @@ import {
   DiskWatch,
   firstGroup,
   firstMembership,
-  IdleCleanup,
   type LogReport,
   logRepair,
   stateDirectory,
+  type WatchHistory,
 } from '../../store/core/index.js';
 import type { WriteThrottle } from '../../store/writes/index.js';
 import { markDiverged } from './last-copy.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
+import { NodeRest } from './node-rest.js';
 import type { NodeTelemetry } from './node-telemetry.js';
 import { ReplicationMeter } from './replication-meter.js';
 import { portsOf } from './sealed-file.js';
@@ -73,8 +68,6 @@ import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkee
 
 /** How many heartbeats the freeing of space waits for a state that failed to reopen. */
 const reopenLooksMax = 50;
-/** A stop waits no longer for a rewritten journal: the disk may have filled up. */
-const syncWaitMs = 1_000;
 
 export interface ClusterNodeDeps {
   /** Locked by the caller as long as the node runs (node-folder.ts). */
@@ -148,7 +141,7 @@ export class ClusterNode {
   readonly #log: Log;
   readonly #recovered: OpenedNode['recovered'];
   #replicaNode: ReplicaNode | null = null;
-  #cleanup: IdleCleanup | null = null;
+  readonly #rest: NodeRest;
   #isStarted = false;
   #transport: Transport | null = null;
   #failure: ThemisError | null = null;
@@ -168,6 +161,7 @@ export class ClusterNode {
       'hosts are ordered by group',
     );
     this.openMs = opened.openMs;
+    this.#rest = new NodeRest({ ...options, ...opened });
     const { consensus, calls, timedAt } = options;
     this.replication = new ReplicationMeter({
       node,
@@ -181,6 +175,10 @@ export class ClusterNode {
 
   get backend(): Backend {
     return this.#options.backend;
+  }
+
+  get history(): WatchHistory {
+    return this.#rest.history;
   }
 
   get log(): Log {
@@ -204,7 +202,13 @@ export class ClusterNode {
     if (host === undefined || generation > generationsMax) return undefined;
     const service = this.#services.get(shard);
     if (service !== undefined) return service;
-    const made = new ReplicaService(host, this.self.node, generation, this.#options);
+    const { options, timedAt } = this.#options;
+    // The watches of an embedded store mark its nodes themselves, and those of modules do not.
+    const history = timedAt === 'replicas' && !options.readOnly ? this.history : undefined;
+    const made = new ReplicaService(host, this.self.node, generation, {
+      ...this.#options,
+      history,
+    });
     this.#services.set(shard, made);
     return made;
   }
@@ -407,9 +411,9 @@ export class ClusterNode {
     });
     await this.largeValues.fragments.admit();
     // Join only now: opening states keeps the disk so busy that a leader would have to step down.
+    if (!options.readOnly && node.isRunning) this.#rest.start(node);
     for (const join of joins) join();
     this.#isStarted = true;
-    if (!options.readOnly && node.isRunning) this.#cleanUpWhenIdle();
     for (const { group } of this.hosts) await node.whenJournalled(group);
   }
 
@@ -419,7 +423,7 @@ export class ClusterNode {
     this.#replicaNode?.stop();
     for (const { replica } of this.hosts) replica?.stopValueRepair();
     void this.#replicaNode?.room?.disk.close();
-    this.#cleanup?.close();
+    this.#rest.close();
     this.#transport?.close();
     this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
     try {
@@ -430,33 +434,19 @@ export class ClusterNode {
     }
   }
 
-  /**
-   * Before an orderly stop: frees the full segments of the log, which the next start would read.
-   * Never rejects, since it only saves work.
-   */
+  /** See NodeRest.beforeStop. Never rejects, since it only saves work. */
   async shortenLog(): Promise<void> {
     const node = this.#replicaNode;
     if (node?.isRunning !== true || this.#log.spaceLevel > spaceLevels.ok) return;
     const { linkedSegmentsMax = Number.POSITIVE_INFINITY } = this.#segmentLimits;
-    await outcomeOf(async () => {
-      const { longSegments, pinnedBytes } = await this.#log.status();
-      const shorten = async (group: number): Promise<void> => {
-        const replica = this.hosts[group]?.replica ?? null;
-        if (replica === null) return;
-        const isRebased = node.rebase(group, limits.linkingRebaseBytes / pinnedBytes.size);
-        if (!isRebased) await replica.snapshots.linkNow();
-        // The old records are freed only once their replacement is durable.
-        await within(this.#options.backend.timers, syncWaitMs, node.whenSynced(group));
-      };
-      if (longSegments > linkedSegmentsMax) await Promise.all([...pinnedBytes.keys()].map(shorten));
-    });
+    await outcomeOf(() => this.#rest.beforeStop(node, linkedSegmentsMax));
   }
 
   #failed(error: ThemisError): void {
     const { backend, directory } = this.#options;
     const hasDiverged = this.#replicaNode?.hasDiverged === true;
     this.#failure = hasDiverged ? markDiverged(backend.fileSystem, directory, error) : error;
-    this.#cleanup?.close();
+    this.#rest.close();
     this.#options.failed(this.#failure);
   }
 
@@ -485,11 +475,6 @@ export class ClusterNode {
       }
     }
     return isComplete;
-  }
-
-  #cleanUpWhenIdle(): void {
-    const shards = () => this.hosts.flatMap(({ replica }) => replica?.store.space ?? []);
-    this.#cleanup = new IdleCleanup({ backend: this.#options.backend, log: this.#log, shards });
   }
 
   #createRoom(): DiskRoom {

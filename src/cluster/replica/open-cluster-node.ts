@@ -347,11 +347,12 @@ function settingOf(
 }
 
 function startLog(
-  { backend, options, directory, arena, reserveBytes, membership }: ClusterNodeOptions,
+  { backend, options, directory, arena, reserveBytes, membership, throttle }: ClusterNodeOptions,
   identity: Identity,
   prepared: readonly (PreparedReplica | null)[],
 ) {
   const ring = new Uint8Array(new SharedArrayBuffer(options.ringBytes));
+  const hasArchive = throttle !== undefined || options.archive !== undefined;
   // Each log gets its own arena: a counter has one writer, and each log may have its own thread.
   const metrics = new MetricsArena();
   defineMetrics(metrics);
@@ -367,6 +368,7 @@ function startLog(
       segmentBytes: options.segmentBytes,
       newSegmentBytes: membership.segmentBytes,
       historyBytes: options.snapshotLogBytes,
+      mayBeUnwatched: backend.repairsTables && (options.readOnly || !hasArchive),
       compression: options.compression,
       reserveBytes: reserveBytes ?? limits.nodeReserveBytes,
       acceptLoss: false,
@@ -421,7 +423,7 @@ function createHost(
       shortening: {
         isAllowed: options.compression,
         loggedBytes: () => log.appendedBytes,
-        reachBytes: options.snapshotLogBytes / 2,
+        reachBytes: Math.min(options.snapshotLogBytes, limits.laggingLogBytesMin) / 2,
       },
       pinnableBytesMax: options.snapshotLogBytes,
       spendReserve: () =>

@@ -108,6 +108,8 @@ export interface NodeVitals {
   readonly isDiskFull?: boolean;
   /** The node's log has room for elections only. */
   readonly isLogExhausted?: boolean;
+  /** The node knows of no reader of the logs' history; see replica/node-rest.ts. */
+  readonly isUnwatched?: boolean;
   /** Counts the times since its start that the node may have lost fragments. */
   readonly fragmentLosses?: number;
   /** One entry for each shard that the node leads whose large values are at risk or unsurveyed. */

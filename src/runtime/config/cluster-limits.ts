@@ -178,6 +178,10 @@ export const windowBlocksMax = 64;
 export const windowBytesMax = 16 * MiB;
 /** Entries that a learner may lack when it becomes a voter. */
 export const caughtUpEntries = 1_024;
+/** Without a reader, a node's log keeps this share of its states for members that lag. */
+export const laggingLogShare = 1 / 8;
+/** Under writes it keeps this much more, in which clients also find the outcome of a commit. */
+export const laggingLogBytesMin = 64 * MiB;
 /** While a member catches up, the log's history grows by this multiple of the shard's size. */
 export const retainedLogPerStateByte = 2;
 /** Failed reads of a member's entries from the disk, after which it gets a copy instead. */

@@ -6,6 +6,7 @@ import type { LogWriter } from './log-writer.js';
 const requests = [
   'dropHistory',
   'retainHistory',
+  'trimHistory',
   'makeRoom',
   'raiseInSuperblock',
   'rest',

@@ -280,6 +280,10 @@ export class LogWriter {
     this.#store.retainHistory(stream, bytes);
   }
 
+  trimHistory(): void {
+    this.#attempt(() => this.#store.trimHistory());
+  }
+
   /** See SegmentStore.dropHistory. */
   dropHistory(): void {
     this.#attempt(() => this.#store.dropHistory());

@@ -310,6 +310,11 @@ export class Log {
     return this.#request('retainHistory', stream, bytes);
   }
 
+  /** Drops the history that is not retained, without waiting for the next segment. */
+  trimHistory(): Promise<void> {
+    return this.#request('trimHistory');
+  }
+
   /** Deletes the truncated records that are kept for watches, and surplus reserves. */
   dropHistory(): Promise<void> {
     return this.#request('dropHistory');

@@ -82,6 +82,7 @@ export {
 } from './log/journal-changes.js';
 export { reviveGroup } from './log/journal-recovery.js';
 export type { LogReport } from './log/log-service.js';
+export { WatchHistory } from './log/watch-history.js';
 export {
   defineHealthGauges,
   defineMetrics,
@@ -119,3 +120,4 @@ export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upk
 export { DiskWatch } from './upkeep/disk-watch.js';
 export { IdleCleanup } from './upkeep/idle-cleanup.js';
 export { StateAudit } from './upkeep/state-audit.js';
+export { StoreRest } from './upkeep/store-rest.js';

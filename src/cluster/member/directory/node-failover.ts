@@ -83,6 +83,7 @@ export class Failover {
       isSlow: log !== 'hung' && Boolean(engine?.diskTrouble),
       isDiskFull: engine?.isDiskFull === true,
       isLogExhausted: engine?.isLogExhausted === true,
+      isUnwatched: engine?.node.history.isWatched !== true,
       isStalled: log === 'hung' || log === 'full',
       fragmentLosses: engine?.largeValues.fragments.losses ?? 0,
       risks: engine?.valueRisks ?? [],

@@ -2,6 +2,7 @@
 
 import type { SlotMap } from '../../../protocols/metadata/index.js';
 import type { BackgroundScheduler } from '../../../runtime/background/index.js';
+import { harmless } from '../../../runtime/base/index.js';
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
 import { lacksLevelDb } from '../../../runtime/kernel/index.js';
@@ -20,9 +21,11 @@ import {
   type EngineMetrics,
   inWords,
   type Metrics,
+  type WatchHistory,
 } from '../../../store/core/index.js';
 import { caveatsOf, judge } from '../../../store/health/index.js';
 import type { SnapshotPins } from '../../../store/scans/index.js';
+import type { HistoryKeeper } from '../../../store/watch/index.js';
 import { type ShardReplica, tooWideFor } from '../../replica/index.js';
 import { eraseNodes, RoutedStore } from '../../router/index.js';
 import { placedShards } from '../observe/health-watch.js';
@@ -76,6 +79,31 @@ export class ClusterStore extends RoutedStore {
     this.cluster = cluster;
     this.archive = deps.archive;
     this.#deps = deps;
+    // A node may have rejoined empty, or been stopped at the first watch.
+    const isWatched = this.#histories.some((history) => history.isWatched);
+    if (isWatched && !deps.options.readOnly) void this.history.markWatched();
+  }
+
+  /** The mark is durable once one node has it: a node that hangs must not hold up a watch. */
+  readonly history: HistoryKeeper = {
+    retain: () => {
+      for (const history of this.#histories) history.retain();
+    },
+    markWatched: () => {
+      const histories = this.#histories;
+      if (this.#deps.options.readOnly && histories.some(({ isWatched }) => isWatched)) return null;
+      const markings = histories.map((history) => history.markWatched());
+      if (markings.length === 0 || markings.includes(null)) return null;
+      const marking = Promise.any(markings as Promise<void>[]).catch(
+        () => markings[0] as Promise<void>,
+      );
+      marking.catch(harmless('a watch that is read rejects with the error'));
+      return marking;
+    },
+  };
+
+  get #histories(): WatchHistory[] {
+    return this.cluster.nodes.flatMap((node) => (node?.isRunning === true ? node.history : []));
   }
 
   get background(): BackgroundScheduler {

@@ -476,6 +476,8 @@ export class NodeProcess implements RunningNode, NodeContext {
       return;
     }
     this.#journals.learn(journals);
+    // A position of any node may be resumed here. The next answer retries a failure.
+    if (other.vitals?.isUnwatched !== true) void this.#engine?.node.history.markWatched();
     // Deletes the replicas that their leaders no longer list. The next call retries a failure.
     this.readyEngine?.retire(led).catch((error: unknown) => {
       if (!isThemisError(error)) this.fail(error);

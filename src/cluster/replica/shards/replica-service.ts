@@ -56,7 +56,12 @@ import {
 } from '../../../store/contract/index.js';
 import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
-import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
+import {
+  type ChangeFeed,
+  type ChangePage,
+  ChangePageBuilder,
+  type HistoryKeeper,
+} from '../../../store/watch/index.js';
 import {
   commandKind,
   throttledBytes,
@@ -80,6 +85,8 @@ import type { ShardReplica } from './shard-replica.js';
 
 interface ReplicaServiceDeps extends ServedCallMeterDeps {
   readonly throttle?: WriteThrottle | undefined;
+  /** A watch or a split marks it, before it gets a position in the log. */
+  readonly history?: HistoryKeeper | undefined;
 }
 
 /**
@@ -97,6 +104,7 @@ export class ReplicaService implements ShardService {
   readonly #held = new Map<number, ShardReplica[]>();
   readonly #calls: ServedCallMeter;
   readonly #isOfNode: boolean;
+  readonly #history: HistoryKeeper | undefined;
   readonly #throttle: WriteThrottle | undefined;
 
   /** `generation` is the shard's generation in the callers' slot map. */
@@ -105,6 +113,7 @@ export class ReplicaService implements ShardService {
     // The metadata shard is not archived.
     this.#throttle = host.group === 0 ? undefined : deps?.throttle;
     this.#isOfNode = deps?.timedAt === 'replicas';
+    this.#history = deps?.history;
     this.#host = host;
     this.node = node;
     this.#generation = generation;
@@ -480,6 +489,9 @@ export class ReplicaService implements ShardService {
 
   async changes(): Promise<ChangeFeed> {
     const replica = this.#owning();
+    const marking = this.#history?.markWatched();
+    // The replica may lose the shard meanwhile.
+    if (marking) return this.#atLeader(() => marking).then(() => this.changes());
     const { feed } = replica.store;
     const owned = async <T>(work: () => Promise<T>): Promise<T> => {
       if (this.#owning() !== replica) throw notLeader(this.#host.leader);
@@ -525,6 +537,8 @@ export class ReplicaService implements ShardService {
       },
       changes: (after) =>
         this.#atLeader(async ({ store }) => {
+          const marking = this.#history?.markWatched();
+          if (marking) await marking;
           const feed = await store.changes(movedKeys);
           const { version } = feed;
           if (after !== null) return feed.read({ after, position: null }, movedKeys);

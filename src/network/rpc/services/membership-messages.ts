@@ -63,6 +63,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
       isCatchingUp: false,
       isDiskFull: false,
       isLogExhausted: false,
+      isUnwatched: false,
       fragmentLosses: 0,
       ...vitals,
       risks: vitals.risks.map((risk) => ({ ...risk, surveyed: [...risk.surveyed] })),

@@ -1,5 +1,5 @@
 /**
- * Decides whether the log of a plain store keeps a history. Only a reader needs one.
+ * Decides whether a log keeps its whole history. Only a reader needs one.
  *
  *   reader                                   the history is kept
  *   a watch of the program                   for good: its position may be saved anywhere
@@ -12,10 +12,12 @@ import { harmless, ThemisError } from '../../../runtime/base/index.js';
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
 import type { Log } from '../../../storage/wal/index.js';
 import type { HistoryKeeper } from '../../watch/index.js';
-import { commandStream } from './log-terms.js';
 
 type HistoryLog = Pick<Log, 'retainHistory' | 'raiseInSuperblock'>;
 type HistoryOptions = Pick<ValidatedOptions, 'snapshotLogBytes' | 'readOnly'>;
+
+/** No stream has this number, so the history that a node's groups retain comes on top. */
+const readersStream = -1;
 
 export class WatchHistory implements HistoryKeeper {
   readonly #log: HistoryLog;
@@ -23,6 +25,7 @@ export class WatchHistory implements HistoryKeeper {
   #isRetained: boolean;
   #isWatched: boolean;
   #marking: Promise<void> | null = null;
+  #leastBytes = 0;
 
   /** `isWatched`: the log has started with the mark, and so with its history. */
   constructor(log: HistoryLog, options: HistoryOptions, isWatched: boolean) {
@@ -45,9 +48,21 @@ export class WatchHistory implements HistoryKeeper {
 
   /** At a close: ends the history that only snapshots have needed. */
   release(): void {
-    if (!this.#isRetained || this.#isWatched || this.#marking !== null) return;
+    if (!this.#isRetained || this.isWatched) return;
     this.#isRetained = false;
-    this.#keep(0);
+    this.#keep(this.#leastBytes);
+  }
+
+  /** Sets the history that the log keeps without a reader. */
+  keepAtLeast(wantedBytes: number): void {
+    const bytes = Math.min(wantedBytes, this.#options.snapshotLogBytes);
+    if (bytes !== this.#leastBytes && !this.#isRetained) this.#keep(bytes);
+    this.#leastBytes = bytes;
+  }
+
+  /** Whether the mark is durable, or being written. */
+  get isWatched(): boolean {
+    return this.#isWatched || this.#marking !== null;
   }
 
   markWatched(): Promise<void> | null {
@@ -60,13 +75,18 @@ export class WatchHistory implements HistoryKeeper {
   }
 
   #keep(bytes: number): void {
-    const retained = this.#log.retainHistory(commandStream, bytes);
+    const retained = this.#log.retainHistory(readersStream, bytes);
     retained.catch(harmless('a log that has ended truncates nothing'));
   }
 
   async #mark(): Promise<void> {
-    await this.#log.raiseInSuperblock('watched', 1);
-    this.#isWatched = true;
+    try {
+      await this.#log.raiseInSuperblock('watched', 1);
+      this.#isWatched = true;
+    } finally {
+      // After a lack of space or descriptors, the next watch tries again.
+      this.#marking = null;
+    }
   }
 }
 

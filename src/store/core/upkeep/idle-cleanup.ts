@@ -2,12 +2,12 @@
  * Frees the disk space that only a store under writes needs, in a plain store and in a node alike.
  * When writes pause, a cleanup
  *
- *   1  flushes the memtables, which deletes LevelDB's own logs;
+ *   1  flushes the memtables, so that tables have every write;
  *   2  joins the short tables that sorted input has left;
  *   3  renews each linked snapshot that keeps replaced tables, or much log;
  *   4  lets the log compress its history, and shrink its spares, ballast and reserve.
  *
- * A plain store also replaces its log by a snapshot (store-rest.ts).
+ * A log without a history is also replaced by snapshots (store-rest.ts).
  * Compactions go on for a while after the last write, so a long pause has several cleanups.
  */
 import { limits } from '../../../runtime/config/index.js';
@@ -18,8 +18,8 @@ import type { Backend } from '../backend/backend.js';
 export interface IdleCleanupDeps {
   readonly backend: Pick<Backend, 'timers' | 'events'>;
   readonly log: Pick<Log, 'appendedBytes' | 'spaceLevel' | 'rest'>;
-  /** The states of the log that are open; see ShardSpace.cleanUp. */
-  readonly shards: () => readonly { cleanUp(isPaused: () => boolean): Promise<number> }[];
+  /** See StoreRest. */
+  readonly rest: { cleanUp(isPaused: () => boolean): Promise<number> };
 }
 
 /** The lengths of a pause at which a cleanup runs, in units of `pauseMs`. */
@@ -67,17 +67,13 @@ export class IdleCleanup {
   }
 
   async #run(): Promise<void> {
-    const { backend, log, shards } = this.#deps;
+    const { backend, log, rest } = this.#deps;
     const beganBytes = log.appendedBytes;
     const isPaused = () => this.#isPausedSince(beganBytes);
     this.#isRunning = true;
     try {
-      let stateBytes = 0;
-      for (const shard of shards()) {
-        stateBytes += await shard.cleanUp(isPaused);
-        if (!isPaused()) return;
-      }
-      await log.rest(stateBytes);
+      const stateBytes = await rest.cleanUp(isPaused);
+      if (isPaused()) await log.rest(stateBytes);
     } catch (error) {
       if (!this.#isClosed) backend.events.workFailed('The cleanup after writes', error);
     } finally {

@@ -1,10 +1,9 @@
 /**
- * Brings a plain store to rest, when its writes pause and when it closes. It adds to the cleanup of
- * the state (idle-cleanup.ts) what only a log with a single state can do:
+ * Brings a log and its states to rest, when their writes pause and when they close.
  *
- *   1  seal       a long log begins a short segment, with one empty record
- *   2  clean up   flush the memtable, and renew a linked snapshot
- *   3  snapshot   one that has the empty record, so that the sealed segments go
+ *   1  seal       a long log begins a short segment
+ *   2  clean up   flush each memtable, and renew each linked snapshot (idle-cleanup.ts)
+ *   3  replace    snapshots that reach into the new segment, so that the sealed ones go
  *
  * A close ends all compactions first, and waits for `closeRestMs` at most.
  *
@@ -20,18 +19,26 @@ import type { OpenState } from '../backend/open-state.js';
 import type { WatchHistory } from '../log/watch-history.js';
 import type { Checkpoint } from './checkpoint.js';
 
-export interface StoreRestDeps {
-  readonly backend: Pick<Backend, 'fileSystem' | 'timers' | 'keepAlive'>;
-  readonly log: Log;
-  /** The log's last segment at the open. */
-  readonly firstSequence: number;
+export interface RestingShard {
   readonly state: OpenState;
   /** See ShardSpace. */
   readonly space: { cleanUp(isPaused: () => boolean): Promise<number> };
   readonly checkpoint: Checkpoint;
+}
+
+export interface StoreRestDeps {
+  readonly backend: Pick<Backend, 'fileSystem' | 'timers' | 'keepAlive'>;
+  readonly directory: string;
+  readonly log: Log;
+  /** The log's last segment at the open. */
+  readonly firstSequence: number;
   readonly history: WatchHistory;
-  /** See Store.mark. */
-  readonly mark: () => Promise<number>;
+  /** The states of the log that are open. */
+  readonly shards: () => readonly RestingShard[];
+  /** Default: always. */
+  readonly maySeal?: () => boolean;
+  /** Step 3, around `cleanUp`, which is step 2. Both resolve with the size of the states. */
+  readonly replaceLog: (cleanUp: () => Promise<number>) => Promise<number>;
 }
 
 /** The first two segments of a log are shorter together. */
@@ -53,75 +60,102 @@ export class StoreRest {
 
   /** See ShardSpace.cleanUp. Runs after the previous cleanup. */
   cleanUp(isPaused: () => boolean): Promise<number> {
-    const cleaned = this.#last.then(() => this.#cleanUp(isPaused));
-    this.#last = cleaned.catch(harmless('the caller awaits the same promise'));
-    return cleaned;
+    return this.#afterLast(async () => {
+      let stateBytes = 0;
+      for (const { space } of this.#deps.shards()) {
+        stateBytes += await space.cleanUp(isPaused);
+        if (!isPaused()) return Number.POSITIVE_INFINITY;
+      }
+      return stateBytes;
+    });
   }
 
   /** Never rejects. The rest of the close aborts a step that is still running. */
   async beforeClose(): Promise<void> {
-    const { backend, log, state } = this.#deps;
+    const { backend, log, shards } = this.#deps;
     if (log.appendedBytes === 0) return;
     const rested = this.#restForClose().catch(harmless('the folder only stays larger'));
     await within(backend.timers, limits.closeRestMs, rested).finally(backend.keepAlive());
     this.#isLate = true;
-    if (this.#isHolding) state.store.tables?.beginCompactions();
+    if (this.#isHolding) for (const { state } of shards()) state.store.tables?.beginCompactions();
   }
 
   async #restForClose(): Promise<void> {
-    const { log, firstSequence, state, checkpoint, history } = this.#deps;
+    const { log, firstSequence, history, shards } = this.#deps;
     // A store that misses the deadline must not try again after each of a few writes.
     const isBrief = log.appendedBytes < MiB && (await log.status()).sequence === firstSequence;
     if (isBrief || !this.#hasRoom) return;
     history.release();
-    checkpoint.hurry();
+    for (const { checkpoint } of shards()) checkpoint.hurry();
     if (this.#isLate) return;
-    // The new snapshot would keep every table that a compaction replaces after it.
+    // A new snapshot would keep every table that a compaction replaces after it.
     this.#isHolding = true;
-    state.store.tables?.holdCompactions();
-    const stateBytes = await this.cleanUp(() => false);
+    for (const { state } of shards()) state.store.tables?.holdCompactions();
+    const stateBytes = await this.#afterLast(async () => {
+      return sumOf(await Promise.all(shards().map(({ space }) => space.cleanUp(() => false))));
+    });
     if (!this.#isLate) await log.rest(stateBytes);
   }
 
-  async #cleanUp(isPaused: () => boolean): Promise<number> {
-    const { log, space, checkpoint, mark } = this.#deps;
-    if (!(await this.#shouldSeal())) return space.cleanUp(isPaused);
-    await log.sealSegment();
-    // This record stays: from an empty log, an open could not tell that records are missing.
-    const markedAt = await mark();
-    const stateBytes = await space.cleanUp(isPaused);
-    if (!Number.isFinite(stateBytes) || !this.#hasRoom) return stateBytes;
-    if (checkpoint.index < markedAt) await checkpoint.take();
-    if (checkpoint.newest?.kind === 'copy') {
-      // The log reaches back to the older of two copies.
-      await mark();
-      await checkpoint.take();
-    }
-    return checkpoint.newest?.bytes ?? stateBytes;
+  #afterLast(cleanUp: () => Promise<number>): Promise<number> {
+    const { log, replaceLog } = this.#deps;
+    const cleaned = this.#last.then(async () => {
+      if (!(await this.#shouldSeal())) return cleanUp();
+      await log.sealSegment();
+      return replaceLog(async () => {
+        const stateBytes = await cleanUp();
+        return this.#hasRoom ? stateBytes : Number.POSITIVE_INFINITY;
+      });
+    });
+    this.#last = cleaned.catch(harmless('the caller awaits the same promise'));
+    return cleaned;
   }
 
   get #hasRoom(): boolean {
-    const { backend, log, state, checkpoint } = this.#deps;
-    if (!checkpoint.mayCompact || log.spaceLevel > spaceLevels.ok) return false;
+    const { backend, directory, log, shards } = this.#deps;
+    if (log.spaceLevel > spaceLevels.ok) return false;
+    if (!shards().every(({ checkpoint }) => checkpoint.mayCompact)) return false;
     // The log measures only after a write, and another program may have filled the disk since.
-    return !isShortOfSpace(backend.fileSystem, state.setting.directory, 2);
+    return !isShortOfSpace(backend.fileSystem, directory, 2);
   }
 
   async #shouldSeal(): Promise<boolean> {
-    const { log, history } = this.#deps;
-    if (history.isKept) return false;
+    const { log, history, shards, maySeal } = this.#deps;
+    if (history.isKept || maySeal?.() === false) return false;
     const { segmentsBytes } = await log.usage();
     if (segmentsBytes <= longLogBytesMin || !this.#hasRoom) return false;
-    return segmentsBytes > (await this.#worthSnapshotBytes());
+    return segmentsBytes > sumOf(await Promise.all(shards().map(worthSnapshotBytes)));
   }
+}
 
-  /** Bytes of log that are worth a snapshot, whose cost grows with the state. */
-  async #worthSnapshotBytes(): Promise<number> {
-    const { state, checkpoint } = this.#deps;
-    const { newest } = checkpoint;
-    if (newest?.kind === 'copy') return logPerCopiedByte * newest.bytes;
-    if (state.store.tables !== undefined) return checkpoint.linkedIntervalMin;
-    const stateBytes = await state.store.approximateBytes(Buffer.alloc(0), Buffer.of(0xff, 0xff));
-    return logPerCopiedByte * stateBytes;
+/** Step 3 for a plain store. For `mark` see Store.mark. */
+export async function replacePlainLog(
+  checkpoint: Checkpoint,
+  mark: () => Promise<number>,
+  cleanUp: () => Promise<number>,
+): Promise<number> {
+  // This record stays: from an empty log, an open could not tell that records are missing.
+  const markedAt = await mark();
+  const stateBytes = await cleanUp();
+  if (!Number.isFinite(stateBytes)) return stateBytes;
+  if (checkpoint.index < markedAt) await checkpoint.take();
+  if (checkpoint.newest?.kind === 'copy') {
+    // The log reaches back to the older of two copies.
+    await mark();
+    await checkpoint.take();
   }
+  return checkpoint.newest?.bytes ?? stateBytes;
+}
+
+/** Bytes of log that are worth a snapshot, whose cost grows with the state. */
+async function worthSnapshotBytes({ state, checkpoint }: RestingShard): Promise<number> {
+  const { newest } = checkpoint;
+  if (newest?.kind === 'copy') return logPerCopiedByte * newest.bytes;
+  if (state.store.tables !== undefined) return checkpoint.linkedIntervalMin;
+  const stateBytes = await state.store.approximateBytes(Buffer.alloc(0), Buffer.of(0xff, 0xff));
+  return logPerCopiedByte * stateBytes;
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, number) => sum + number, 0);
 }

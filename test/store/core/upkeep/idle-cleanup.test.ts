@@ -42,7 +42,7 @@ async function restsAfter(periodsBytes: readonly number[], spaceLevel: SpaceLeve
   const log = { appendedBytes: 0, spaceLevel, rest: async () => void rests.push(period) };
   const cleanUp = async () => (log.appendedBytes += lateBytes);
   const backend = { timers, events: new EventLog(nodeClock()) };
-  const cleanup = new IdleCleanup({ backend, log, shards: () => [{ cleanUp }] });
+  const cleanup = new IdleCleanup({ backend, log, rest: { cleanUp } });
   for (const bytes of periodsBytes) {
     period++;
     log.appendedBytes += bytes;

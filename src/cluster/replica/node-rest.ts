@@ -1,0 +1,150 @@
+/**
+ * Keeps the log of a node short while no reader needs its history, and brings the node to rest.
+ *
+ *   the node                                 its log keeps
+ *   has had a reader, or pins a snapshot     `snapshotLogBytes`; see watch-history.ts
+ *   takes writes, or misses a member         a share of its states, and `laggingLogBytesMin`
+ *   is at rest, and hears every member       that share, in whole segments
+ *
+ * A leader keeps more for a member that is catching up (lagging-members.ts). A member that needs
+ * older entries gets a copy. Without the addon a copy is expensive, so all the history stays.
+ */
+import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
+import { type TimerHandle, within } from '../../runtime/io/index.js';
+import type { Log } from '../../storage/wal/index.js';
+import {
+  type Backend,
+  IdleCleanup,
+  type LogReport,
+  StoreRest,
+  WatchHistory,
+} from '../../store/core/index.js';
+import type { ReplicaHost } from './shards/replica-host.js';
+import type { ReplicaNode } from './shards/replica-node.js';
+import type { ShardReplica } from './shards/shard-replica.js';
+
+export interface NodeRestDeps {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly directory: string;
+  readonly log: Log;
+  readonly report: LogReport;
+  readonly hosts: readonly ReplicaHost[];
+}
+
+/** A stop waits no longer for a rewritten journal: the disk may have filled up. */
+const syncWaitMs = 1_000;
+
+export class NodeRest {
+  readonly history: WatchHistory;
+  readonly #deps: NodeRestDeps;
+  readonly #rest: StoreRest;
+  #node: ReplicaNode | null = null;
+  #cleanup: IdleCleanup | null = null;
+  #checks: TimerHandle | null = null;
+  /** The log's appended bytes at the last rest. */
+  #restedBytes = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: NodeRestDeps) {
+    const { log, options, report } = deps;
+    this.#deps = deps;
+    this.history = new WatchHistory(log, options, report.isWatched);
+    this.#rest = new StoreRest({
+      ...deps,
+      firstSequence: report.tail.sequence,
+      history: this.history,
+      shards: () =>
+        this.#replicas.map(({ state, checkpoint, store }) => {
+          return { state, checkpoint, space: store.space };
+        }),
+      maySeal: () => this.#maySeal,
+      replaceLog: (cleanUp) => this.#replaceLog(cleanUp),
+    });
+  }
+
+  /** Call it before the node logs its first record. */
+  start(node: ReplicaNode): void {
+    const { backend, log } = this.#deps;
+    this.#node = node;
+    this.#cleanup = new IdleCleanup({ backend, log, rest: this.#rest });
+    if (this.history.isKept) return;
+    this.#fitHistory();
+    this.#checks = backend.timers.every(limits.linkingPollMs, () => this.#fitHistory());
+  }
+
+  close(): void {
+    this.#cleanup?.close();
+    this.#checks?.cancel();
+  }
+
+  /**
+   * Before an orderly stop: brings the node to rest. A log of more than `segmentsMax` full segments
+   * is shortened in any case, because the next start would read them.
+   */
+  async beforeStop(node: ReplicaNode, segmentsMax: number): Promise<void> {
+    const { backend, log } = this.#deps;
+    await this.#rest.beforeClose();
+    const { longSegments, pinnedBytes } = await log.status();
+    if (longSegments <= segmentsMax) return;
+    await this.#releaseJournals(node, [...pinnedBytes.keys()], limits.linkingRebaseBytes);
+    await within(backend.timers, syncWaitMs, this.#whenSynced(node));
+  }
+
+  /** Rewrites the journals at the end of the log: after a snapshot, unless `bytes` suffice. */
+  async #releaseJournals(node: ReplicaNode, groups: number[], bytes: number): Promise<void> {
+    const release = async (group: number): Promise<void> => {
+      if (!node.isRunning || node.rebase(group, bytes / groups.length)) return;
+      await this.#deps.hosts[group]?.replica?.snapshots.linkNow();
+      if (node.isRunning) node.rebase(group, limits.linkingRebaseBytes / groups.length);
+    };
+    await Promise.all(groups.map(release));
+  }
+
+  /** The old records are freed only once their replacement is durable. */
+  #whenSynced(node: ReplicaNode): Promise<unknown> {
+    return Promise.all(this.#deps.hosts.map(({ group }) => node.whenSynced(group)));
+  }
+
+  get #replicas(): ShardReplica[] {
+    return this.#deps.hosts.flatMap(({ replica }) => replica ?? []);
+  }
+
+  get #isPinned(): boolean {
+    return this.#replicas.some(({ liveSnapshots }) => liveSnapshots > 0);
+  }
+
+  get #maySeal(): boolean {
+    const node = this.#node;
+    if (node?.isRunning !== true || this.#isPinned) return false;
+    return this.#replicas.every(({ group }) => {
+      const members = node.replica(group)?.membership.members ?? [];
+      return members.every((member) => member.node === node.self.node || node.hears(member.node));
+    });
+  }
+
+  async #replaceLog(cleanUp: () => Promise<number>): Promise<number> {
+    const { log, hosts } = this.#deps;
+    const stateBytes = await cleanUp();
+    const groups = hosts.map(({ group }) => group);
+    if (!Number.isFinite(stateBytes) || this.#node === null) return stateBytes;
+    // More would end the pause.
+    await this.#releaseJournals(this.#node, groups, limits.pausedBytesMax / 4);
+    await this.#whenSynced(this.#node);
+    this.#restedBytes = log.appendedBytes;
+    this.#fitHistory();
+    await log.trimHistory();
+    return this.#stateBytes;
+  }
+
+  get #stateBytes(): number {
+    return this.#replicas.reduce((sum, { checkpoint }) => sum + (checkpoint.newest?.bytes ?? 0), 0);
+  }
+
+  #fitHistory(): void {
+    const { laggingLogShare, laggingLogBytesMin, segmentFileBytes, pausedBytesMax } = limits;
+    const segments = Math.floor((laggingLogShare * this.#stateBytes) / segmentFileBytes);
+    const isResting = this.#deps.log.appendedBytes - this.#restedBytes < pausedBytesMax;
+    const bytes = segments * segmentFileBytes + (isResting ? 0 : laggingLogBytesMin);
+    this.history.keepAtLeast(this.#isPinned ? Number.POSITIVE_INFINITY : bytes);
+  }
+}
