@@ -210,7 +210,8 @@ export class ClusterStore extends RoutedStore {
       await super.close();
       if (unshipped !== null) throw unshipped;
     } finally {
-      await this.#deps.shutDown();
+      // The nodes wait for their timers, which hold no process.
+      await this.#deps.shutDown().finally(this.#deps.backend.keepAlive());
     }
   }
 }
