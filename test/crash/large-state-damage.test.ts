@@ -262,8 +262,7 @@ testAddon(
 
 testAddon('two destroyed tables of one group cost their keys, and no file is moved', async () => {
   const folder = copyOf(sound);
-  const tables = tablesOf(join(folder, 'state')).filter((path) => statSync(path).nlink > 1);
-  for (const table of tables.slice(0, 2)) truncateSync(table, 1_000);
+  for (let left = 2; left > 0; left--) truncateSync(sharedTable(folder), 1_000);
   // The marker that asks for a rebuild may outlast the close.
   const names = () =>
     [...filesIn(folder), ...filesIn(snapshotIn(folder))].filter(
