@@ -25,6 +25,7 @@ test('every metric has its name, its kind and base units', () => {
     'themis_log_ring_used_bytes gauge',
     'themis_engine_pending_operations gauge',
     'themis_state_apply_lag_operations gauge',
+    'themis_oldest_commit_seconds gauge',
     'themis_expiry_lag_seconds gauge',
     'themis_state_applied_batches_total counter',
     'themis_compute_queued_tasks gauge',
@@ -113,6 +114,7 @@ test('each instrument moves the metric of its name', () => {
   metrics.ringUsedBytes.set(4);
   metrics.pendingOperations.set(5);
   metrics.applyLagOperations.set(6);
+  metrics.oldestCommitSeconds.set(6.25);
   metrics.expiryLagSeconds.set(6.5);
   metrics.appliedBatches.add(7);
   metrics.computeQueued.set(7.5);
@@ -138,7 +140,7 @@ test('each instrument moves the metric of its name', () => {
     .map((name) => readValue(arena, name));
   assert.equal(
     values,
-    [0.5, 4096, 3, 4, 5, 6, 6.5, 7, 7.5, 8, 9, 10, 10.5, 11, 12, 12.5, 13, 13.5, 14],
+    [0.5, 4096, 3, 4, 5, 6, 6.25, 6.5, 7, 7.5, 8, 9, 10, 10.5, 11, 12, 12.5, 13, 13.5, 14],
   );
 });
 
