@@ -15,10 +15,10 @@ type FounderAnswers = ReadonlyMap<string, Introduction>;
 
 const shardsDefault = 4;
 
-/** 32 hexadecimal digits. */
-export function randomId(random: Runtime['random']): string {
+/** 32 hexadecimal digits. A seeded source gives one id for each `stream`. */
+export function randomId(random: Runtime['random'], stream = 'cluster id'): string {
   const id = Buffer.alloc(16);
-  random.stream('cluster id').fill(id);
+  random.stream(stream).fill(id);
   return id.toString('hex');
 }
 

@@ -198,7 +198,7 @@ export class PlaceFinder {
     const { numberNamed } = environment.links;
     const named = numberNamed === null ? null : { node: numberNamed, incarnation: 0 };
     const former = record.current?.self ?? named;
-    this.#joinId ??= randomId(environment.random);
+    this.#joinId ??= randomId(environment.random, `join ${address} ${environment.clock.wallMs()}`);
     const request = { address, zone, former, featureLevel, requestId: this.#joinId };
     let answer: string | null = null;
     for (const peer of this.#knownAddresses()) {
