@@ -38,5 +38,6 @@ export type {
 export {
   type ExportedDefinition,
   UntypedCollection,
+  type UntypedQuery,
   type UntypedRecord,
 } from './untyped-collection.js';

@@ -109,6 +109,7 @@ export interface RecordRow {
 export interface RecordTable extends CutList<RecordRow> {
   readonly keyFields: readonly string[];
   readonly columns: readonly string[];
+  readonly columnsOmitted: number;
 }
 
 export interface CutText {

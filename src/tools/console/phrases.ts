@@ -1,4 +1,4 @@
-/** Counts and lists in sentences, for the server and the page. */
+/** Words and sentences that the server and the page share. */
 
 /** `1 node`, `2,048 slots`. */
 export function counted(count: number, one: string, many = `${one}s`): string {
@@ -15,3 +15,11 @@ export function numbered(noun: string, numbers: readonly number[]): string {
 export function incompleteText(missingShards: readonly number[]): string {
   return `The list is incomplete: no answer from ${numbered('shard', missingShards)}.`;
 }
+
+/** The form's names for the flags of `themis collection scan`. */
+export const searchLabels = {
+  prefix: 'Equal to',
+  startsWith: 'Starts with',
+  gte: 'From',
+  lt: 'Before',
+};

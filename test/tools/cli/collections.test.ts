@@ -177,6 +177,7 @@ test('commands get, put, delete and list records by key or index', async () => {
     ['put orders {"id":3,"invoice":"A"}', 1, /UNIQUE_CONFLICT/],
     ['put orders {"id":3} --ttl-ms 3600000 --json', 0, /"replaced":false/],
     ['scan orders --reverse --limit 1', 0, /^{"id":3,".expiresMs":\d+}\n$/],
+    ['scan orders --starts-with 1', 2, /"--starts-with" needs strings, and id has the type number/],
     ['scan orders --index byInvoice --starts-with A', 0, /^{"id":1.*\n$/],
     ['scan orders --index byTime --lt [null,"1970-01-02"]', 0, /^{"id":1.*\n$/],
     ['scan orders --index byCity', 2, /byInvoice, byTime/],

@@ -233,6 +233,102 @@ async function onShop(): Promise<string[]> {
   return tab.problems;
 }
 
+/** The text of an element from left to right on the screen, with R for right-to-left letters. */
+async function onScreen(tab: BrowserPage, selector: string): Promise<string> {
+  const letters = await tab.page.evaluate(`{
+    const element = document.querySelector('${selector}');
+    const texts = document.createTreeWalker(element, NodeFilter.SHOW_TEXT);
+    const [range, letters] = [new Range(), []];
+    for (let text; (text = texts.nextNode()); ) {
+      for (let at = 0; at < text.length; at++) {
+        range.setStart(text, at);
+        range.setEnd(text, at + 1);
+        letters.push([range.getBoundingClientRect(), text.data[at]]);
+      }
+    }
+    letters.sort(([a], [b]) => (Math.abs(a.y - b.y) > 8 ? a.y - b.y : a.x - b.x));
+    letters.map(([, one]) => one).join('');
+  }`);
+  return String(letters).replace(/[\u0590-\u06ff]+/g, 'R');
+}
+
+/** The limit is shorter than the minute after which lists are read again anyway. */
+async function soon(step: Promise<void>): Promise<void> {
+  const beganMs = performance.now();
+  await step;
+  assert.ok(performance.now() - beganMs < 40_000, 'the page waited for its next poll');
+}
+
+/** Data that changes while the page is open, right-to-left text, and searches that are refused. */
+async function onChanges(): Promise<string[]> {
+  await using store = await open(join(root, 'changes'), { shared: true });
+  await store.collection('old', { key: ['id'] });
+  await store.put('שלום/10/20', '["علي",10,20]');
+  const { url } = await start(['console', '--dir', store.location]);
+  const tab = await BrowserPage.open(browser, url, screenshots);
+  await tab.visit('Collections');
+  await tab.untilText('old', 'tbody');
+  await tab.page.evaluate(`location.hash = 'collections?collection=people'`);
+  await tab.untilText('There is no collection', '.notice');
+  const people = await store.collection('people', {
+    key: ['name', 'n'],
+    indexes: { byHash: ['hash'], byBirth: ['born'] },
+  });
+  const more = Object.fromEntries(Array.from({ length: 11 }, (_, at) => [`f${at}`, at]));
+  const [hash, born] = [Buffer.from('MYjqbA==', 'base64'), new Date(0)];
+  const person = { name: 'שלום', n: 1, line: ['علي', 10, 20], hash, born, says: 'שלום!', ...more };
+  await people.put(person);
+  await people.put({ name: 'zoe', n: 2, hash: Buffer.of(1), born });
+  await soon(tab.until(`!!document.querySelector('form')`));
+  await tab.untilText('Fields without a column: 3.');
+  await tab.untilText('as of', '.browser .as-of');
+
+  for (const [search, refusal] of [
+    [{ index: 'byBirth', startsWith: '1970' }, '"Starts with" needs strings'],
+    [{ index: 'byBirth', prefix: '1970-01-01', startsWith: '1' }, '"Equal to" leaves no field'],
+    [{ index: 'byBirth', gte: '1970-01-01 10:00' }, 'give a date such as'],
+    [{ prefix: '["zoe", "1,5"]' }, 'give a number such as'],
+    [{ prefix: '["zoe", 12345678901234567891]' }, 'a long integer as'],
+    [{ prefix: 'zoe', gte: '1' }, '"From" must begin with the values of "Equal to": ["zoe", …]'],
+  ] as const) {
+    await tab.search({ index: '', prefix: '', startsWith: '', gte: '', ...search });
+    await tab.untilText(refusal, '.notice');
+    assert.not.match(await onScreen(tab, '.notice'), '--');
+  }
+  await tab.search({ index: '', prefix: 'שלום', gte: '' });
+  await tab.press('שלום, 1');
+  await tab.untilText('says', '.record');
+  for (const [selector, text] of Object.entries({
+    'tbody button': 'R, 1',
+    '.cell': '["R",10,20]',
+    'td:nth-child(5) .cell': '!R',
+    '.aside code': '["R",1]',
+  })) {
+    assert.is(await onScreen(tab, selector), text);
+  }
+  assert.match(
+    (await onScreen(tab, '.record > :nth-child(3) dd')).replace(/\s/g, ''),
+    '["R",10,20]',
+  );
+  await inEachLook(tab, 'changes-record');
+  await people.put({ ...person, says: 'refunded' });
+  await soon(tab.untilText('refunded', '.record'));
+  await tab.search({ index: 'byHash', prefix: '{"$bytes":"AQ=="}' });
+  await tab.untilText('zoe, 2{"$bytes":"AQ=="}', 'tbody');
+
+  await store.collection('added', { key: ['id'] });
+  await tab.press('Store');
+  await soon(tab.untilText('added', 'tbody'));
+  await tab.visit('Keys');
+  await tab.search({ prefix: 'ש' });
+  await tab.press('שלום/10/20');
+  await tab.untilText('as of', '.panel + .panel .as-of');
+  assert.is(await onScreen(tab, 'tbody button'), 'R/10/20');
+  assert.is(await onScreen(tab, 'pre'), '["R",10,20]');
+  await tab.page.close();
+  return tab.problems;
+}
+
 async function onConfined(): Promise<string[]> {
   const demo = await start(['demo', '--stay']);
   const certificates = join(root, 'confined');
@@ -281,6 +377,11 @@ async function onConfined(): Promise<string[]> {
   await tab.page.close();
 
   const admin = await BrowserPage.open(browser, demo.console, screenshots);
+  await admin.untilText('shop', '[aria-label=Applications] tbody');
+  await admin.page.evaluate(
+    `document.querySelector('[aria-label=Applications]').scrollIntoView({ block: 'center' })`,
+  );
+  await inEachLook(admin, 'applications', ['light', 'phone']);
   await admin.visit('Nodes');
   for (const node of [1, 2]) await act(admin, `Drain node ${node}`, 'Drain');
   await act(admin, 'Drain node 3', 'Drain', 'Node 3 still leads');
@@ -322,7 +423,7 @@ async function onLostKeys(): Promise<string[]> {
   return tab.problems;
 }
 
-const parts = { onShop, onConfined, onLostKeys, onCluster, onStore };
+const parts = { onShop, onChanges, onConfined, onLostKeys, onCluster, onStore };
 
 async function stopChildren(): Promise<void> {
   const running = children.splice(0).filter((child) => child.kill('SIGINT'));

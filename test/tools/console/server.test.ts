@@ -10,7 +10,7 @@ import { listingOf, type TransactionStatus } from '../../../src/protocols/transa
 import { must, ThemisError } from '../../../src/runtime/base/index.js';
 import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
 import type { GroupHealth, Health, NodeHealth } from '../../../src/store/contract/index.js';
-import { partsOfWord } from '../../../src/tools/cli/collection/records.js';
+import { rangeOfWords } from '../../../src/tools/cli/collection/records.js';
 import { type ConsoleTarget, serveConsole } from '../../../src/tools/console/index.js';
 import type { ConsoleAction } from '../../../src/tools/console/model.js';
 import { clusterForecast } from '../../../src/tools/console/server/cluster-forecasts.js';
@@ -106,7 +106,7 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
     const running = await serveConsole({
       ...deps,
       target,
-      partsOfWord,
+      rangeOfWords,
       port: 0,
       signedIn: (url) => urls.push(url),
     });

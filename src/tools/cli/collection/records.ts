@@ -1,7 +1,7 @@
 /** themis collection get, put, delete, scan, count and export. `import.ts` draws the lines of an export. */
 import { partType } from '../../../api/level/index.js';
 import type { UntypedCollection, UntypedRecord } from '../../../modules/collection/index.js';
-import { toTagged, usageError } from '../../../runtime/base/index.js';
+import { isThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { keyNotFound } from '../common/key-argument.js';
 import { stdinSource } from '../common/value-source.js';
@@ -88,18 +88,54 @@ export function count(context: CommandContext): Promise<Answer> {
   });
 }
 
-async function rangeIn(collection: UntypedCollection, { settings }: CommandContext) {
-  const index = settings.text('index');
-  const bound = async (flag: string) => {
-    const word = settings.text(flag);
-    return word === null ? undefined : await partsOfWord(collection, index, word);
+const flags = { prefix: '--prefix', startsWith: '--starts-with', gte: '--gte', lt: '--lt' };
+
+function rangeIn(collection: UntypedCollection, { settings }: CommandContext) {
+  return rangeOfWords(collection, (name) => settings.text(name), flags);
+}
+
+/** The search of a command or of the console, whose errors name its `labels`. Throws THEMIS_USAGE. */
+export async function rangeOfWords(
+  collection: UntypedCollection,
+  wordOf: (name: string) => string | null,
+  labels: typeof flags,
+) {
+  const index = wordOf('index');
+  const bound = async (name: keyof typeof flags, head: unknown[]) => {
+    const word = wordOf(name);
+    if (word === null) return undefined;
+    const parts = await partsOfWord(collection, index, word);
+    const [own, wanted] = [parts.slice(0, head.length), head].map((one) =>
+      JSON.stringify(toTagged(one)),
+    );
+    if (parts.length === 0 || own === wanted) return parts;
+    const example = `${wanted?.slice(0, -1)}, …]`;
+    throw usageError(
+      `"${labels[name]}" must begin with the values of "${labels.prefix}": ${example}`,
+    );
   };
+  const prefix = (await bound('prefix', [])) ?? [];
+  const startsWith = wordOf('startsWith') ?? undefined;
+  if (startsWith !== undefined) {
+    const field = collection.sorting(index).fields[prefix.length];
+    if (field === undefined)
+      throw usageError(
+        `"${labels.prefix}" leaves no field for "${labels.startsWith}"; give only one`,
+      );
+    const type = partType((await collection.storedPart(index, prefix, startsWith)) ?? '');
+    if (type !== 'string') {
+      const advice = `use "${labels.gte}" and "${labels.lt}"`;
+      throw usageError(
+        `"${labels.startsWith}" needs strings, and ${field} has the type ${type}; ${advice}`,
+      );
+    }
+  }
   return {
     index,
-    prefix: (await bound('prefix')) ?? [],
-    gte: await bound('gte'),
-    lt: await bound('lt'),
-    startsWith: settings.text('startsWith') ?? undefined,
+    prefix,
+    startsWith,
+    gte: await bound('gte', prefix),
+    lt: await bound('lt', prefix),
   };
 }
 
@@ -145,12 +181,15 @@ async function namedRecord(
 }
 
 /** A word is one value, or a JSON array. Each value gets the type of its field's stored values. */
-export async function partsOfWord(
+async function partsOfWord(
   collection: UntypedCollection,
   index: string | null,
   word: string,
 ): Promise<unknown[]> {
-  const given = word.startsWith('[') ? (parseJson(word) as unknown[]) : [word];
+  const json = 'give JSON such as ["ada", 7], and a long integer as {"$bigint": "7"}';
+  const given = word.startsWith('[')
+    ? (withAdvice(word, json, () => parseJson(word)) as unknown[])
+    : [word];
   const { fields } = collection.sorting(index);
   if (given.length > fields.length)
     throw usageError(`${word} has more values than ${fields.join(', ')}`);
@@ -159,10 +198,37 @@ export async function partsOfWord(
   for (const part of given) {
     const stored = part === null ? undefined : await collection.storedPart(index, parts, part);
     const type = partType(stored ?? part);
-    const isKept = type === 'null' || type === partType(part);
-    parts.push(isKept ? part : new FieldTypes().convert(String(fields[parts.length]), type, part));
+    const field = String(fields[parts.length]);
+    if (type === 'null' || type === partType(part)) parts.push(part);
+    else {
+      const advice = `${field} has the type ${type}; give ${examples[type]}`;
+      const convert = () => {
+        // A value as the commands and the console print it, such as {"$bytes":"AQI="}.
+        const value = typeof part === 'string' && part.startsWith('{') ? parseJson(part) : part;
+        return new FieldTypes().convert(field, type, value);
+      };
+      parts.push(withAdvice(word, advice, convert));
+    }
   }
   return parts;
+}
+
+const examples = {
+  string: 'a string',
+  number: 'a number such as 1234.5',
+  bigint: 'a whole number with all of its digits',
+  boolean: 'true or false',
+  date: 'a date such as 2030-12-31 or 2030-12-31T23:59:00Z',
+  bytes: 'base64, or \\x and hexadecimal digits',
+};
+
+/** Replaces the advice of the import's readers, which names flags that a search lacks. */
+function withAdvice(word: string, advice: string, read: () => unknown): unknown {
+  try {
+    return read();
+  } catch (error) {
+    throw isThemisError(error) ? usageError(`cannot read ${word.slice(0, 60)}: ${advice}`) : error;
+  }
 }
 
 /** Refuses a word that may be a number, if the first field has both numbers and strings. */

@@ -2,7 +2,7 @@
 
 import { harmless } from '../../../runtime/base/index.js';
 import { type ConsoleTarget, serveConsole } from '../../console/index.js';
-import { partsOfWord } from '../collection/records.js';
+import { rangeOfWords } from '../collection/records.js';
 import type { CommandContext } from '../common/command.js';
 import { untilSignal } from '../common/with-store.js';
 import { withTarget } from './targets.js';
@@ -25,7 +25,7 @@ async function serve(context: CommandContext, target: ConsoleTarget): Promise<vo
     timers: environment.timers,
     fileSystem: environment.fileSystem,
     target,
-    partsOfWord,
+    rangeOfWords,
     port: settings.number('port') ?? 0,
     signedIn: (url) => {
       // The console must keep running if the reader of stdout exits after the first URL.

@@ -6,20 +6,22 @@ import {
   listCollections,
   prefixOfApplication,
   UntypedCollection,
+  type UntypedQuery,
   type UntypedRecord,
 } from '../../../modules/collection/index.js';
 import { isBytes, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Contents, RecordDetail, RecordRow, RecordTable, SublevelRow } from '../model.js';
+import { searchLabels } from '../phrases.js';
 import { isApplication } from './applications.js';
 import { fieldText, firstRows, previewOf, shownValue } from './value-text.js';
 
-/** Reads a key or a bound as the commands do: one value, or a JSON array. Throws THEMIS_USAGE. */
-export type PartsOfWord = (
+/** Reads a search as the commands do. Throws THEMIS_USAGE. */
+export type RangeOfWords = (
   collection: UntypedCollection,
-  index: string | null,
-  word: string,
-) => Promise<unknown[]>;
+  wordOf: (name: string) => string | null,
+  labels: typeof searchLabels,
+) => Promise<UntypedQuery>;
 
 /** `store` is the database of `application`. The sublevels of queues are left out. */
 export async function listContents(store: Themis, application: string): Promise<Contents> {
@@ -37,33 +39,30 @@ export async function listContents(store: Themis, application: string): Promise<
 export async function listRecords(
   store: Themis,
   query: URLSearchParams,
-  partsOfWord: PartsOfWord,
+  rangeOfWords: RangeOfWords,
 ): Promise<RecordTable> {
   const collection = await namedCollection(store, query);
-  const given = (name: string) => query.get(name) || undefined;
-  const [index = null, after] = [given('index'), given('after')];
-  const bound = async (name: string) => {
-    const word = given(name);
-    return word === undefined ? undefined : await partsOfWord(collection, index, word);
-  };
+  const given = (name: string) => query.get(name) || null;
+  const range = await rangeOfWords(collection, given, searchLabels);
+  const after = given('after');
   const records = collection.scan({
-    index,
-    prefix: (await bound('prefix')) ?? [],
-    gte: await bound('gte'),
-    lt: await bound('lt'),
-    startsWith: given('startsWith'),
-    reverse: given('reverse') !== undefined,
-    after: after === undefined ? undefined : Buffer.from(after, 'base64url'),
+    ...range,
+    reverse: given('reverse') !== null,
+    after: after === null ? undefined : Buffer.from(after, 'base64url'),
   });
   const { rows, hasMore } = await firstRows(records, limits.consoleKeysListed);
   const keyFields = collection.definition.key;
   const present = new Set(rows.flatMap(({ record }) => Object.keys(record ?? {})));
-  const sorted = collection.sorting(index).fields.filter((name) => present.has(name));
-  const columns = [...new Set([...sorted, ...present])]
-    .filter((name) => !keyFields.includes(name))
-    .slice(0, limits.consoleColumnsMax);
-  const titles = columns.map(previewOf);
-  return { keyFields, columns: titles, rows: rows.map((one) => rowOf(one, columns)), hasMore };
+  const sorted = collection.sorting(range.index).fields.filter((name) => present.has(name));
+  const all = [...new Set([...sorted, ...present])].filter((name) => !keyFields.includes(name));
+  const columns = all.slice(0, limits.consoleColumnsMax);
+  return {
+    keyFields,
+    columns: columns.map(previewOf),
+    columnsOmitted: all.length - columns.length,
+    rows: rows.map((one) => rowOf(one, columns)),
+    hasMore,
+  };
 }
 
 function rowOf({ key, record, position }: UntypedRecord, columns: readonly string[]): RecordRow {
@@ -84,12 +83,16 @@ function rowOf({ key, record, position }: UntypedRecord, columns: readonly strin
 export async function showRecord(
   store: Themis,
   query: URLSearchParams,
-  partsOfWord: PartsOfWord,
+  rangeOfWords: RangeOfWords,
 ): Promise<RecordDetail> {
   const collection = await namedCollection(store, query);
   const word = query.get('key') ?? '';
-  const prefix = await partsOfWord(collection, null, word);
-  const [found] = (await firstRows(collection.scan({ index: null, prefix }), 1)).rows;
+  const range = await rangeOfWords(
+    collection,
+    (name) => (name === 'prefix' ? word : null),
+    searchLabels,
+  );
+  const [found] = (await firstRows(collection.scan(range), 1)).rows;
   // The parts have the types of stored keys, so `["7"]` finds `[7]` once its own record is gone.
   if (found === undefined || keyText(found.key) !== word) {
     throw new ThemisError('THEMIS_KEY_NOT_FOUND', 'No record has this key.');

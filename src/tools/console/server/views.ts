@@ -7,14 +7,14 @@ import { limits } from '../../../runtime/config/index.js';
 import { packageVersion, type Timers, within } from '../../../runtime/io/index.js';
 import type { ConsoleJob, ConsoleViews, SagaRow } from '../model.js';
 import { checkReadable, confinementOf, inApplication, readableSublevels } from './applications.js';
-import { listContents, listRecords, type PartsOfWord, showRecord } from './collections.js';
+import { listContents, listRecords, type RangeOfWords, showRecord } from './collections.js';
 import { keyOf, listKeys, showKey } from './keys.js';
 import { countJobs, listJobs, showJob } from './queues.js';
 import type { ConsoleTarget } from './target.js';
 
 export interface ViewDeps {
   readonly target: ConsoleTarget;
-  readonly partsOfWord: PartsOfWord;
+  readonly rangeOfWords: RangeOfWords;
 }
 
 type ViewReaders = {
@@ -22,7 +22,7 @@ type ViewReaders = {
 };
 
 export function viewReaders(
-  { target, partsOfWord }: ViewDeps,
+  { target, rangeOfWords }: ViewDeps,
   jobs: () => readonly ConsoleJob[],
 ): ViewReaders {
   const { location, cluster, holdsLock } = target;
@@ -74,8 +74,8 @@ export function viewReaders(
       listKeys(await store(), await readableKey(query.get('prefix')), query.get('after')),
     key: async (query) => showKey(await store(), await readableKey(query.get('key'))),
     contents: ofApplication((own, query) => listContents(own, query.get('application') ?? '')),
-    records: ofApplication((own, query) => listRecords(own, query, partsOfWord)),
-    record: ofApplication((own, query) => showRecord(own, query, partsOfWord)),
+    records: ofApplication((own, query) => listRecords(own, query, rangeOfWords)),
+    record: ofApplication((own, query) => showRecord(own, query, rangeOfWords)),
     queues: ofApplication(countJobs),
     queueJobs: ofApplication(listJobs),
     queueJob: ofApplication(showJob),

@@ -11,6 +11,8 @@ export interface LiveView<T> {
   readonly value: T | null;
   readonly atMs: number;
   readonly failure: ConsoleFailure | null;
+  /** It is refetched so rarely that the time at the top of the page does not hold for it. */
+  readonly isSlow?: boolean;
 }
 
 /** Browser storage is separate per port, and the secret expires when the console exits. */
@@ -19,6 +21,7 @@ const refreshEvent = 'themis-refresh';
 const viewsKeptMax = 32;
 const freshMs = 10_000;
 const retryMs = 5_000;
+const slowMs = 5_000;
 const lastViews = new Map<string, LiveView<unknown>>();
 
 export const consoleEnded: ConsoleFailure = {
@@ -60,7 +63,7 @@ export function refreshViews(): void {
   dispatchEvent(new Event(refreshEvent));
 }
 
-/** Refetches `everyMs` after each response, while the tab is visible. */
+/** Refetches `everyMs` after each response and at each navigation, while the tab is visible. */
 export function useView<Name extends keyof ConsoleViews>(
   name: Name,
   everyMs: number,
@@ -80,7 +83,8 @@ export function useView<Name extends keyof ConsoleViews>(
       const { value, failure } = await call<ConsoleViews[Name]>(path);
       if (own !== round) return;
       const isAnswer = failure === null || failure.code === 'THEMIS_KEY_NOT_FOUND';
-      const view = isAnswer ? { value, failure, atMs: Date.now() } : { ...last(), failure };
+      const answer = { value, failure, atMs: Date.now(), isSlow: everyMs > slowMs };
+      const view = isAnswer ? answer : { ...last(), failure };
       lastViews.delete(path);
       lastViews.set(path, view);
       for (const old of [...lastViews.keys()].slice(0, -viewsKeptMax)) lastViews.delete(old);
@@ -95,7 +99,7 @@ export function useView<Name extends keyof ConsoleViews>(
       clearTimeout(timer);
       for (const event of events) removeEventListener(event, ask);
     };
-  }, [path, everyMs]);
+  }, [path, everyMs, location.hash]);
   if (shown?.path === path) return shown.view;
   // Stale data is shown only with an error message, which states its age.
   return Date.now() - last().atMs < freshMs ? last() : { value: null, atMs: 0, failure: null };

@@ -66,7 +66,7 @@ export function cutNote({ rows, hasMore }: CutList<unknown>, command: string): M
 
 export function valueText(label: string, { text, isCut }: CutText, command: string): Markup {
   return [
-    el('pre', { tabIndex: 0, role: 'group', 'aria-label': label }, text),
+    el('pre', { tabIndex: 0, role: 'group', 'aria-label': label, dir: 'auto' }, text),
     isCut && el('p.notice.quiet', `Only the beginning is shown; ${command} prints all of it.`),
   ];
 }

@@ -22,7 +22,33 @@ export function el(selector: string, first?: ElementProps | Markup, ...rest: Mar
   const hasProps =
     typeof first === 'object' && first !== null && !Array.isArray(first) && !isValidElement(first);
   const props: object = { class: classes.join(' ') || undefined, ...(hasProps ? first : {}) };
-  return h(tag, props, ...((hasProps ? rest : [first, ...rest]) as ComponentChildren[])) as VNode;
+  const children = (hasProps ? rest : [first, ...rest]) as Markup[];
+  // `dir` marks a user's value. Unless it is JSON, it is prose, which keeps its own direction.
+  const isProse = 'dir' in props && !/^[[{]/.test(String(children[0]));
+  return h(
+    tag,
+    props,
+    ...((isProse ? children : children.map(isolated)) as ComponentChildren[]),
+  ) as VNode;
+}
+
+const rightToLeft =
+  /[\u0590-\u08ff\u200f\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]+/u;
+const quotedOrRightToLeft = new RegExp(
+  String.raw`("(?:[^"\\\n]|\\.)*"?|${rightToLeft.source}(?: ${rightToLeft.source})*)`,
+  'u',
+);
+
+/** Right-to-left text would reverse the numbers and punctuation beside it. Copies stay exact. */
+function isolated(child: Markup): Markup {
+  if (Array.isArray(child)) return child.map(isolated);
+  if (typeof child !== 'string' || !rightToLeft.test(child)) return child;
+  const pieces = child.split(quotedOrRightToLeft);
+  return h(
+    'span',
+    null,
+    pieces.map((one) => (rightToLeft.test(one) ? h('bdi', null, one) : one)),
+  );
 }
 
 /** `aside` stands at the right of the title. */
@@ -119,9 +145,9 @@ export function form(submit: (values: Record<string, string>) => void, ...body: 
   return el('form.fields', { onSubmit }, ...body);
 }
 
-/** The view's data; after a failure the reason, and the last data with its time. */
+/** The view's data, and the reason of a failure. Data that may be old has its time. */
 export function loaded<T>(
-  { value, failure, atMs }: LiveView<T>,
+  { value, failure, atMs, isSlow }: LiveView<T>,
   show: (value: T) => Markup,
 ): Markup {
   if (value === null && failure === null) return el('p.empty.loading', 'Loading…');
@@ -130,5 +156,6 @@ export function loaded<T>(
     failure &&
       el('p.notice.warn', el('strong', lead), failure.message, ' ', el('code', failure.code)),
     value !== null && show(value),
+    isSlow && failure === null && el('p.as-of', `as of ${moment(atMs)}`),
   ];
 }

@@ -1,5 +1,6 @@
 /** Collections: their list, their records by key or index, and one record. It changes nothing. */
 import { h, type VNode } from 'preact';
+import { useEffect } from 'preact/hooks';
 import type {
   CollectionRow,
   Contents,
@@ -8,8 +9,9 @@ import type {
   RecordRow,
   RecordTable,
 } from '../../model.js';
+import { searchLabels } from '../../phrases.js';
 import { addressOf, type ViewQuery } from '../parts/address.js';
-import { useView } from '../parts/api.js';
+import { refreshViews, useView } from '../parts/api.js';
 import {
   applicationOf,
   cutNote,
@@ -38,6 +40,7 @@ import {
 import { moment } from '../parts/format.js';
 
 const view = 'collections';
+const recordEveryMs = 3_000;
 
 export function CollectionsView(props: ViewProps): VNode {
   const application = applicationOf(props);
@@ -83,7 +86,10 @@ function Records({
   const { application = '', collection = '' } = search;
   const pages = usePages(search);
   const page = useView('records', rereadMs, pages.query);
-  const list = ({ keyFields, columns, rows }: RecordTable): Markup => {
+  // The collection was created after the list was read.
+  const isNew = definition === undefined && page.value !== null;
+  useEffect(() => void (isNew && refreshViews()), [isNew]);
+  const list = ({ keyFields, columns, columnsOmitted, rows }: RecordTable): Markup => {
     if (rows.length === 0) return empty('No record matches.');
     const keyCell = (row: RecordRow): Markup => [
       rowButton(view, settings, 'key', row.key, row.label),
@@ -92,12 +98,11 @@ function Records({
     const fields = columns.map((name, at): TableColumn<RecordRow> => {
       return [name || '(empty)', ({ cells }) => el('span.cell', { dir: 'auto' }, cells?.[at])];
     });
-    return table(
-      'Records',
-      rows,
-      [[keyFields.join(', '), keyCell], ...fields],
-      (row) => row.position,
-    );
+    const note = `Fields without a column: ${columnsOmitted}. Click a key to see its whole record.`;
+    return [
+      columnsOmitted > 0 && el('p.notice.quiet', note),
+      table('Records', rows, [[keyFields.join(', '), keyCell], ...fields], (row) => row.position),
+    ];
   };
   const last = page.value?.hasMore ? page.value.rows.at(-1) : undefined;
   return el(
@@ -128,10 +133,7 @@ function searchFields({ key, indexes }: CollectionRow, search: ViewQuery): Marku
   const directions = Object.entries({ '': 'ascending', true: 'descending' });
   return [
     field('By', select('index', [['', `key (${key.join(', ')})`], ...orders])),
-    textField('Equal to', 'prefix', search),
-    textField('Starts with', 'startsWith', search),
-    textField('From', 'gte', search),
-    textField('Before', 'lt', search),
+    Object.entries(searchLabels).map(([name, label]) => textField(label, name, search)),
     field('Order', select('reverse', directions)),
     el('button', 'Find'),
     el(
@@ -164,6 +166,6 @@ function RecordPanel({ query }: { query: ViewQuery }): VNode {
   return panel(
     'Record',
     el('code', query['key']),
-    loaded(useView('record', rereadMs, query), detail),
+    loaded(useView('record', recordEveryMs, query), detail),
   );
 }

@@ -22,7 +22,11 @@ export function KeysView({ about, settings }: ViewProps): VNode {
     if (rows.length === 0) return empty(prefix === '' ? 'No keys.' : 'No key begins like this.');
     return table('Keys', rows, [
       ['Key', ({ key }) => rowButton('keys', settings, 'key', key)],
-      ['Value', ({ preview }) => el('code.preview', preview ?? '(on devices)'), 'wide'],
+      [
+        'Value',
+        ({ preview }) => el('code.preview', { dir: 'auto' }, preview ?? '(on devices)'),
+        'wide',
+      ],
       ['Size', ({ bytes }) => byteSize(bytes), 'number'],
     ]);
   };
