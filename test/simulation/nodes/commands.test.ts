@@ -1,6 +1,7 @@
 /** Conditional writes and increments that leaders check, through lost answers and failovers. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { CallCheck } from '../../../src/network/session/session-guard.js';
 import { TransactionRunner } from '../../../src/protocols/transaction/index.js';
 import { RetryTurns } from '../../../src/protocols/transaction/retry-turns.js';
@@ -271,7 +272,7 @@ test('a command waits for the lock of a prepared transaction, and then sees its 
   withOneShard((cluster) => {
     const { db } = cluster;
     cluster.wait(db.increment('count'));
-    const { commits } = leaderService(cluster);
+    const { calls: commits } = (cluster.leaderOf(1).node as NodeProcess).store().routeTo(1);
     const operations = ['count', 'key'].map((key) => {
       return { type: 'put', key: Buffer.from(key), value: Buffer.from('10') } as const;
     });

@@ -246,7 +246,10 @@ test('a range from the archive of another store is refused', () =>
     };
     const [own, other] = await Promise.all([into('own'), into('other')]);
     assert.equal([own.exit, other.exit], [0, 1]);
-    assert.match(own.err, /^warning: no key had this prefix.*\n$/);
+    assert.match(
+      own.err,
+      /^note: the archive .* next open.*\nwarning: no key had this prefix.*\n$/,
+    );
     assert.match(other.err, 'THEMIS_ARCHIVE_FOREIGN');
   }));
 
