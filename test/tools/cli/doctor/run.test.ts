@@ -96,7 +96,7 @@ test('a sound store passes, a damaged one ends with 3, and neither is changed', 
   const tables = fs.readdirSync(state).filter((name) => /\.(log|ldb)$/.test(name));
   for (const name of tables) {
     const file = path.join(state, name);
-    if (fs.statSync(file).size > 3000) flip(file, 2500);
+    if (fs.statSync(file).size > 0) flip(file, 20);
   }
   const damaged = contents(folder);
   const broken = await examine(cwd);
