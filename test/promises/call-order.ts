@@ -127,13 +127,14 @@ export const callOrder: Topic = {
   'a scan of an update waits for no later update': async ({ db, keys: [a, b, c] }) => {
     await db.put(c, 'v');
     await db.transaction((tx) => {
-      let shared: Promise<string[]> | undefined;
-      const change = async () => {
+      // The earlier update scans: the reads of the two keys may be answered in either order.
+      const scanned = Promise.withResolvers<string | undefined>();
+      const scan = async () => {
         await setImmediate();
-        shared ??= tx.values({ gte: c, lte: c }).all();
-        return (await shared)[0];
+        scanned.resolve((await tx.values({ gte: c, lte: c }).all())[0]);
+        return scanned.promise;
       };
-      return all([a, b].map((key) => tx.update(key, change)));
+      return all([tx.update(a, scan), tx.update(b, () => scanned.promise)]);
     });
     assert.equal(await db.getMany([a, b]), ['v', 'v']);
   },

@@ -5,7 +5,6 @@
  */
 import { availableParallelism, loadavg } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis, ThemisSnapshot } from '../../src/index.js';
@@ -15,9 +14,6 @@ import { spreadKeys } from './keys.js';
 import { LeaderChanges } from './leader-changes.js';
 import { topics } from './topics.js';
 import { type Check, codeOf, type Trial } from './trial.js';
-
-// Most code runs here too briefly to repay V8's optimizer, which took a quarter of the time.
-setFlagsFromString('--interrupt-budget=1000000');
 
 /** Names a check that hangs, before the runner ends its file. */
 const trialMs = 300_000;
