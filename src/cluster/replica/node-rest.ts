@@ -141,8 +141,8 @@ export class NodeRest {
   }
 
   #fitHistory(): void {
-    const { laggingLogShare, laggingLogBytesMin, segmentFileBytes, pausedBytesMax } = limits;
-    const segments = Math.floor((laggingLogShare * this.#stateBytes) / segmentFileBytes);
+    const { laggingLogDivisor, laggingLogBytesMin, segmentFileBytes, pausedBytesMax } = limits;
+    const segments = Math.floor(this.#stateBytes / laggingLogDivisor / segmentFileBytes);
     const isResting = this.#deps.log.appendedBytes - this.#restedBytes < pausedBytesMax;
     const bytes = segments * segmentFileBytes + (isResting ? 0 : laggingLogBytesMin);
     this.history.keepAtLeast(this.#isPinned ? Number.POSITIVE_INFINITY : bytes);

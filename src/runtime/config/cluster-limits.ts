@@ -178,8 +178,8 @@ export const windowBlocksMax = 64;
 export const windowBytesMax = 16 * MiB;
 /** Entries that a learner may lack when it becomes a voter. */
 export const caughtUpEntries = 1_024;
-/** Without a reader, a node's log keeps this share of its states for members that lag. */
-export const laggingLogShare = 1 / 8;
+/** Without a reader, a node's log keeps its states' size over this number, for members that lag. */
+export const laggingLogDivisor = 8;
 /** Under writes it keeps this much more, in which clients also find the outcome of a commit. */
 export const laggingLogBytesMin = 64 * MiB;
 /** While a member catches up, the log's history grows by this multiple of the shard's size. */

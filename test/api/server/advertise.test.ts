@@ -157,8 +157,10 @@ test('at the address of a member, a node founds a cluster only on request', asyn
   });
   try {
     await until('the warning', () => claims.length > 0);
-    await until('the advice', async () => {
-      return (await joiner.health()).findings.some((one) => one.includes('on an empty folder'));
+    await until('the finding', async () => {
+      return (await joiner.health()).findings.some((one) =>
+        one.includes(`${first} belongs to cluster`),
+      );
     });
   } finally {
     await Promise.all([wiped.stop(), joiner.stop()]);
