@@ -5,10 +5,6 @@
  * A step takes the published records, up to the caps of a batch, writes and syncs it as one batch,
  * and publishes the durable position. Records that arrive during a sync form the next batch.
  *
- * While the producer is still appending, the loop seals the published records and waits for the
- * rest: one sync costs less than two. It waits at most the duration of a sync, then writes the
- * batch without the rest.
- *
  * After a transient failure (no space, file descriptors or memory) the batch waits, and the next
  * step tries it again. Any other failure ends the loop permanently (phase `failed`): nothing is
  * published as durable after it.
@@ -44,6 +40,7 @@ export interface LogLoopDeps {
 export type StepResult =
   | {
       readonly kind: 'worked';
+      readonly records: number;
       /** Includes the records that the event loop wrote since the previous step. */
       readonly bytes: number;
       /** Only deletes may be written now. */
@@ -74,13 +71,10 @@ export class LogLoop {
   readonly #meter: LogMeter;
   readonly #loan: TailLoan | undefined;
   readonly #unitsMax: number;
-  readonly #spin = new AdaptiveSpin();
   /** Bytes of records that the event loop wrote, and that no step has reported. */
   #inlineBytes = 0;
   /** End of the records that the writer holds after a failed write; null when there are none. */
   #unwrittenEnd: number | null = null;
-  /** How long the last write took. */
-  #writeMs = 0;
   /** When free space is measured again. */
   #spaceDueMs = Number.NEGATIVE_INFINITY;
   #placeDueMs = Number.NEGATIVE_INFINITY;
@@ -174,10 +168,9 @@ export class LogLoop {
     const isRetry = end !== null;
     if (end === null) {
       writer.begin(unitsBetween(start, this.#ring.next(start)) * unitBytes);
-      end = this.#gather(start, began + this.#writeMs);
+      end = this.#fillBatch(start);
       this.#unwrittenEnd = end;
     }
-    const sealed = this.#monotonicMs();
     const records = isRetry ? writer.retry() : writer.commit();
     assert(writer.isSettled, 'a batch is published only after its write and sync');
     this.#unwrittenEnd = null;
@@ -186,14 +179,14 @@ export class LogLoop {
     else Atomics.and(this.#control, logWords.refusal, ~shedsLog);
     const bytes = unitsBetween(start, end) * unitBytes;
     const written = this.#monotonicMs();
-    this.#writeMs = written - sealed;
     // Before the writers wake: the log of slow calls reads this batch's time when they do.
     this.#meter.batch(records, bytes, written - began);
     this.#publish(end);
     const allBytes = bytes + this.#inlineBytes;
     this.#inlineBytes = 0;
     const isSpaceLow = this.#isSpaceLow(written);
-    return { kind: 'worked', bytes: allBytes, isSpaceLow, arePoolsDue: writer.logged(allBytes) };
+    const arePoolsDue = writer.logged(allBytes);
+    return { kind: 'worked', records, bytes: allBytes, isSpaceLow, arePoolsDue };
   }
 
   /** Publishes the level of the last measurement, raised to `least` if it is lower. */
@@ -269,55 +262,21 @@ export class LogLoop {
     Atomics.notify(this.#control, logWords.signal);
   }
 
-  /**
-   * Adds records from `start` on to the batch, as they are published; waits until `untilMs` for
-   * those that are still being appended. Returns where they end.
-   */
-  #gather(start: number, untilMs: number): number {
-    const { memory } = this.#ring;
-    const isSpinning = this.#spin.isDue();
-    let records = 0;
-    let end = start;
-    for (
-      let published = this.#published;
-      published !== end;
-      published = isSpinning ? this.#awaitMore(end, untilMs) : this.#published
-    ) {
-      const unitsMax = Math.min(
-        this.#unitsMax - unitsBetween(start, end),
-        this.#writer.room / unitBytes,
-      );
-      const from = end;
-      while (end !== published && records < limits.batchRecordsMax) {
-        if (end !== start && (this.#ring.offsetOf(end) === 0 || this.#ring.settle(end) !== end)) {
-          break;
-        }
-        const next = this.#ring.next(end);
-        if (end !== start && unitsBetween(from, next) > unitsMax) break;
-        end = next;
-        records++;
-      }
-      if (end === from) break;
-      const offset = this.#ring.offsetOf(from);
-      this.#writer.add(memory, offset, offset + unitsBetween(from, end) * unitBytes);
-      if (end !== published) break;
+  /** Adds the published records from `start` on that are contiguous and fit; returns their end. */
+  #fillBatch(start: number): number {
+    const ring = this.#ring;
+    const published = this.#published;
+    const unitsMax = Math.min(this.#unitsMax, this.#writer.room / unitBytes);
+    let end = ring.next(start);
+    for (let records = 1; end !== published && records < limits.batchRecordsMax; records++) {
+      if (ring.offsetOf(end) === 0 || ring.settle(end) !== end) break;
+      const next = ring.next(end);
+      if (unitsBetween(start, next) > unitsMax) break;
+      end = next;
     }
+    const offset = ring.offsetOf(start);
+    this.#writer.add(ring.memory, offset, offset + unitsBetween(start, end) * unitBytes);
     return end;
-  }
-
-  /**
-   * Waits until the published position passes `seen` or the producer stops appending; returns that
-   * position.
-   */
-  #awaitMore(seen: number, untilMs: number): number {
-    for (;;) {
-      const isAppending = Atomics.load(this.#control, logWords.appending) === 1;
-      const published = this.#published;
-      if (published !== seen) return published;
-      if (isAppending && this.#monotonicMs() < untilMs) continue;
-      this.#spin.ended(!isAppending);
-      return seen;
-    }
   }
 
   get #consumed(): number {
@@ -326,29 +285,5 @@ export class LogLoop {
 
   get #published(): number {
     return Atomics.load(this.#control, logWords.published) >>> 0;
-  }
-}
-
-const missesMax = 3;
-
-/**
- * Decides whether to spin for work that another thread will soon finish. Spinning takes a core;
- * sleeping costs a wake-up. A failed spin skips the next spin, then three, then seven; a successful
- * one resets the count.
- */
-export class AdaptiveSpin {
-  #misses = 0;
-  #skip = 0;
-
-  /** Whether to spin this time. If true, the caller must call `ended` afterwards. */
-  isDue(): boolean {
-    if (this.#skip === 0) return true;
-    this.#skip--;
-    return false;
-  }
-
-  ended(found: boolean): void {
-    this.#misses = found ? 0 : Math.min(this.#misses + 1, missesMax);
-    this.#skip = 2 ** this.#misses - 1;
   }
 }

@@ -38,6 +38,8 @@ const blockedMs = 1_000;
  * When this thread prepares them itself, the bytes between two steps.
  */
 const spareStepBytes = 1 * MiB;
+/** More writers take longer to return than a wake-up, and a spin would take a core from them. */
+const smallBatchRecordsMax = 4;
 
 /** These requests are answered when their changes of files are applied. */
 const changingRequests: readonly string[] = ['truncate', 'dropHistory', 'rest'];
@@ -67,6 +69,7 @@ export class LogThread {
   #shortage: Shortage | null = null;
   /** A batch waits for the shortage to end. */
   #isBatchWaiting = false;
+  #wroteSmallBatch = false;
   /** Requests that failed transiently; they are answered once a retry succeeds. */
   #postponed: ThreadRequest[] = [];
   /** Requests whose changes of files are still queued. */
@@ -101,6 +104,11 @@ export class LogThread {
     return !this.#isBatchWaiting && this.#deps.loop.waiting;
   }
 
+  /** The last step wrote the records of a few callers, whose next records may follow at once. */
+  get wroteSmallBatch(): boolean {
+    return this.#wroteSmallBatch;
+  }
+
   /** Publishes that the log has ended by a fault. */
   fail(): void {
     this.#deps.loop.fail();
@@ -133,6 +141,7 @@ export class LogThread {
     const wasWaiting = this.#isBatchWaiting;
     const result = this.#deps.loop.step();
     this.#isBatchWaiting = result.kind === 'blocked';
+    this.#wroteSmallBatch = result.kind === 'worked' && result.records <= smallBatchRecordsMax;
     if (result.kind === 'blocked') this.#noteShortage(result.failure);
     if (result.kind !== 'worked') return false;
     if (wasWaiting) this.#unblocked();

@@ -1,7 +1,9 @@
 /**
  * The producer's side of the log: reserve room in the ring, write a payload there, append. There is
- * no message or promise per record: the appends of one tick are published together (a long tick in
- * parts, so that the log thread can begin), and durability is reported as a watermark per batch.
+ * no message or promise per record, and durability is reported as a watermark per batch.
+ *
+ * This side forms the batches, because the log thread writes at once whatever is published. Appends
+ * are published when they pause, and in parts while they go on, so that a sync overlaps with them.
  *
  * Invariants: records become durable in the order of append; nothing is reported durable before its
  * sync returned (with `sync` durability); after `failed` nothing is reported durable any more.
@@ -9,7 +11,6 @@
 
 import { assert, KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { queueMicrotask } from '../../runtime/io/index.js';
 import type { InlineCommit } from './inline-commit.js';
 import type { LogDriver } from './log-driver.js';
 import type { LogRequest } from './log-request.js';
@@ -26,8 +27,16 @@ export interface LogListener {
   failed(error: unknown): void;
 }
 
-/** A long tick publishes its appends after this many records. */
+/** Appends that do not pause are published after this many records. */
 const publishRecords = 32;
+/**
+ * Appends have paused after this many passes over the microtask queue without one. A caller takes a
+ * few passes for each read between its writes. The end of the tick would be no bound: a chain of
+ * promises can postpone it for ever.
+ */
+const pausePasses = 32;
+/** `then` queues a microtask without the AsyncResource of `queueMicrotask`. */
+const settled = Promise.resolve();
 /**
  * A writer counts as alone after this many consecutive appends with nothing in flight. The first of
  * many writers finds nothing too, and an inline write would keep the others out of its batch.
@@ -112,12 +121,13 @@ export class Log {
   readonly #inline: InlineCommit | undefined;
   readonly #inFlight = new InFlight();
   readonly #record = { length: 0, kind: recordKinds.command, stream: 0, index: 0, ballot: 0 };
-  readonly #endOfTurn = () => this.#publish();
   #reserved = 0;
   #unappliedBytesMax = Number.POSITIVE_INFINITY;
   #appendedBytes = 0;
   /** Records appended after the published position. */
   #unpublished = 0;
+  /** Passes over the microtask queue since the last append. */
+  #idlePasses = 0;
   #loneAppends = 0;
   #durable = 0;
   #publishing = false;
@@ -200,7 +210,7 @@ export class Log {
   reserve(payloadBytes: number, isDelete = false): number {
     if (this.#failing !== null) return -1;
     if (this.#ended) throw new ThemisError('THEMIS_CLOSED', 'The log is closed; open it again.');
-    // Checks for a refusal once per tick.
+    // Checks for a refusal once per run of appends.
     if (!this.#publishing) {
       this.#checkRefusal(isDelete);
       // LevelDB writes each record to its log and then to a table.
@@ -262,6 +272,7 @@ export class Log {
       this.#inFlight.size > 0 ? 0 : Math.min(this.#loneAppends + 1, loneAppendsMin);
     this.#inFlight.push(this.#ring.head, stream, index);
     this.#awaitsPoll = false;
+    this.#idlePasses = 0;
     if (++this.#unpublished === publishRecords) this.#publishPart();
     else if (canWait) return;
     this.#publishSoon();
@@ -275,9 +286,14 @@ export class Log {
   #publishSoon(): void {
     if (this.#publishing) return;
     this.#publishing = true;
-    Atomics.store(this.#control, logWords.appending, 1);
-    queueMicrotask(this.#endOfTurn);
+    void settled.then(this.#publishAtPause);
   }
+
+  readonly #publishAtPause = (): void => {
+    const isAlone = this.#loneAppends === loneAppendsMin;
+    if (isAlone || ++this.#idlePasses >= pausePasses) this.#publish();
+    else void settled.then(this.#publishAtPause);
+  };
 
   /**
    * Call it after an append. If no other record is in flight, that record is reported only after
@@ -417,14 +433,12 @@ export class Log {
     if (this.#inline === undefined || this.#hasFailed) return false;
     if (!this.#inline.write(this.#ring.head)) return false;
     this.#unpublished = 0;
-    Atomics.store(this.#control, logWords.appending, 0);
     return true;
   }
 
   #publishPart(): void {
     this.#unpublished = 0;
     Atomics.store(this.#control, logWords.published, this.#ring.head | 0);
-    if (!this.#publishing) Atomics.store(this.#control, logWords.appending, 0);
     this.#driver.wake();
   }
 

@@ -35,8 +35,6 @@ export const logWords = {
   durable: 48,
   /** A phase of logPhases. */
   phase: 64,
-  /** 1 while the producer appends further records, which it will publish in the same tick. */
-  appending: 1,
   /** Count of requests sent to the log thread; incremented after the message is posted. */
   requests: 17,
   /** Changed with `durable` and `phase`, and at the level `blocked`; the producer waits on it. */

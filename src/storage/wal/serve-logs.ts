@@ -3,12 +3,11 @@
  * waits, the logs answer requests and do background work; then the thread sleeps until a producer
  * changes the `wake` word, which all logs of the thread share.
  *
- * After a batch the thread spins for more records before it sleeps: waking a thread costs about 25
- * us, and acknowledged callers soon send more records. Under load it never spins idly, because
- * records wait already. Where several such threads share few cores it does not spin at all.
+ * After a small batch the thread spins for more records before it sleeps: waking a thread costs
+ * about 25 us, and a few acknowledged callers soon send more records. Where several such threads
+ * share few cores it does not spin at all.
  */
 import type { Clock } from '../../runtime/io/index.js';
-import { AdaptiveSpin } from './log-loop.js';
 import type { LogThread } from './log-thread.js';
 import { logWords } from './ring.js';
 
@@ -80,7 +79,8 @@ function spinForMore(
 ): void {
   // An array, because iterating the set would allocate millions of iterators.
   const all = [...logs];
-  if (isAnyWaiting(all) || Atomics.load(words, logWords.crowded) === 1 || !spin.isDue()) return;
+  if (isAnyWaiting(all) || !all.some((log) => log.wroteSmallBatch)) return;
+  if (Atomics.load(words, logWords.crowded) === 1 || !spin.isDue()) return;
   const until = clock.monotonicMs() + spinMs;
   while (!isAnyWaiting(all) && clock.monotonicMs() < until);
   spin.ended(isAnyWaiting(all));
@@ -89,4 +89,28 @@ function spinForMore(
 function isAnyWaiting(logs: readonly LogThread[]): boolean {
   for (let i = 0; i < logs.length; i++) if (logs[i]?.isWaiting === true) return true;
   return false;
+}
+
+const missesMax = 3;
+
+/**
+ * Decides whether to spin for work that another thread will soon finish. Spinning takes a core;
+ * sleeping costs a wake-up. A failed spin skips the next spin, then three, then seven; a successful
+ * one resets the count.
+ */
+class AdaptiveSpin {
+  #misses = 0;
+  #skip = 0;
+
+  /** Whether to spin this time. If true, the caller must call `ended` afterwards. */
+  isDue(): boolean {
+    if (this.#skip === 0) return true;
+    this.#skip--;
+    return false;
+  }
+
+  ended(found: boolean): void {
+    this.#misses = found ? 0 : Math.min(this.#misses + 1, missesMax);
+    this.#skip = 2 ** this.#misses - 1;
+  }
 }

@@ -131,6 +131,24 @@ test('what was published before a stop is written, marked and closed', () => {
   assert.equal(recovered.repaired, [], 'everything is proved synced');
 });
 
+test('the thread spins after the batch of a few writers, and not after that of many', () => {
+  const clockReads = (records: number): number => {
+    const it = new LoopUnderTest(folder());
+    it.putAll(...Array.from({ length: records }, () => 100));
+    it.publish();
+    const { loop, writer, control } = it;
+    const port = new ScriptedPort([], control);
+    const stepMs = 0.001;
+    const clock = clockOf(stepMs);
+    const beganMs = clock.wallMs();
+    servedAlone({ loop, writer, control, clock, port, buffered: false, prepares: false })();
+    assert.equal(it.batches, [records]);
+    return (clock.wallMs() - beganMs) / stepMs;
+  };
+  assert.ok(clockReads(4) > 100);
+  assert.ok(clockReads(5) < 10);
+});
+
 test('a log that falls idle is marked, so that its last batch is proved synced, once', () => {
   const it = new LoopUnderTest(folder());
   const status: LogWriterStatus[] = [];

@@ -105,20 +105,47 @@ test('a fault while nothing is in flight is told at close, which ends well', asy
   assert.not(it.heard[1]?.includes(' at '), 'a failure');
 });
 
-test('a long turn publishes what it has and says that it goes on', async () => {
+test('a long run of appends is published in parts', async () => {
   const fs = folder();
   const it = world(fs);
-  const appending: number[] = [];
-  for (let index = 1; index <= 70; index++) {
-    it.put(1, index, 8);
-    appending.push(it.loop.word('appending'));
-  }
+  for (let index = 1; index <= 70; index++) it.put(1, index, 8);
   const perRecord = it.log.usedBytes / 8 / 70;
   assert.is(it.loop.word('published'), 64 * perRecord);
-  assert.ok(appending.every((word) => word === 1));
   await turn(it);
-  assert.equal([it.loop.word('published'), it.loop.word('appending')], [70 * perRecord, 0]);
+  assert.is(it.loop.word('published'), 70 * perRecord);
   assert.is(namesOf(recover(fs.crash('drop-unsynced')).found).length, 70);
+});
+
+test('appends that lie a few microtasks apart are published together', async () => {
+  const it = world(folder());
+  for (let index = 1; index <= 20; index++) {
+    it.put(1, index, 8);
+    for (let pass = 0; pass < 10; pass++) await Promise.resolve();
+  }
+  assert.is(it.loop.word('published'), 0);
+  await turn(it);
+  assert.equal(it.loop.batches, [20]);
+});
+
+test('a lone writer waits for no other appends', async () => {
+  const it = world(folder());
+  it.put(1, 1, 8);
+  await turn(it);
+  it.put(1, 2, 8);
+  await Promise.resolve();
+  assert.is(it.loop.word('published'), it.log.usedBytes / 8);
+});
+
+test('endless microtasks do not hold a record back, whether they append or not', async () => {
+  for (let gap = 1; gap <= 70; gap++) {
+    const it = world(folder());
+    let passes = 0;
+    for (let index = 1; it.loop.word('published') === 0; passes++) {
+      assert.ok(passes < 1024, `nothing is published with an append in every ${gap} passes`);
+      if (passes % gap === 0) it.put(1, index++, 8);
+      await Promise.resolve();
+    }
+  }
 });
 
 test('each run of one stream has its own report, in the order of append', async () => {
