@@ -161,12 +161,6 @@ export const acceptRetryMs = 300;
 export const quorumLossMs = 500;
 /** Longest wait of a transaction's last entries for the node's next round, in milliseconds. */
 export const roundWaitMs = 5;
-/** Longest distance that a node keeps between the rounds of a stream of writes. */
-export const roundDistanceMsMax = 8;
-/** If no write arrives this long after a spaced round could have begun, a timer starts it. */
-export const spacedRoundGraceMs = 2;
-/** Writes of this size are worth a round, and wait for no more. */
-export const spacedRoundBytesMax = 32 * KiB;
 /** Longest delay before the leader notifies followers of a commit. */
 export const commitNoticeMs = 50;
 /** A transfer of leadership that takes longer is aborted, in milliseconds. */

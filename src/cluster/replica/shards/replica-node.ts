@@ -139,7 +139,7 @@ export class ReplicaNode {
     });
     const { transport, clusterId, hasShortCommand, endOfTurn = queueMicrotask } = options;
     this.#outbox = new Outbox({ transport, clusterId, kernel, hasShortCommand, endOfTurn });
-    this.rounds = new ProposalRounds(options, endOfTurn);
+    this.rounds = new ProposalRounds(options.timers);
     log.listener = {
       durable: (stream, index, position) => this.#durable(stream, index, position),
       failed: (error) => this.#fail(error),

@@ -200,8 +200,7 @@ export class ShardLog implements ReplicatedLog {
     this.#draftBytes = frameEnd(this.#draftBytes, payload.length);
     const { rounds } = this.#options.node;
     if (canWait) rounds.joinLater(this);
-    else if (client === noNumber.client) rounds.join(this);
-    else rounds.joinSpaced(this, payload.length);
+    else rounds.join(this);
     return index;
   }
 
@@ -238,7 +237,6 @@ export class ShardLog implements ReplicatedLog {
 
   groupCommitted(blocks: readonly EntryBlock[], index: number): void {
     this.#groupCommitted = Math.max(index, this.#groupCommitted);
-    this.#options.node.rounds.committed(this, index);
     if (index > this.#ringIndex) {
       for (const block of blocks) {
         if (block.lastIndex <= this.#ringIndex) continue;

@@ -60,9 +60,7 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   const tasks: (() => void)[] = [];
   const told: [number, number][] = [];
   const clock = new ManualClock();
-  const rounds = new ProposalRounds({ clock, timers: memoryTimers(clock) }, (task) =>
-    tasks.push(task),
-  );
+  const rounds = new ProposalRounds({ ...memoryTimers(clock), defer: (task) => tasks.push(task) });
   const node = {
     runningReplica: () => replica,
     propose: (_group: number, drafts: EntryDraft[]) => replica.append(20, drafts).firstIndex,
@@ -87,12 +85,12 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   const endTurn = (): void => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task();
   };
-  const put = (key: string, canWait = false, client = 0): number => {
+  const put = (key: string, canWait = false): number => {
     const command = commandOf([{ key: Buffer.from(key), value: Buffer.from(key) }]);
     const offset = log.reserve(command.length);
     if (offset < 0) return -1;
     memory.set(command, offset);
-    return log.propose(command.length, { client, sequence: 0 }, canWait);
+    return log.propose(command.length, undefined, canWait);
   };
   return { clock, rounds, replica, memory, log, told, endTurn, put };
 }
@@ -325,8 +323,7 @@ test('a cleared queue of positions continues at the given index', () => {
 type World = ReturnType<typeof world>;
 const roundStarters: Record<string, (world: World, index: number) => unknown> = {
   'another command of its shard': ({ put }) => put('b'),
-  'a command of another shard': ({ rounds }) =>
-    rounds.join({ proposedIndex: 0, flush: () => undefined }),
+  'a command of another shard': ({ rounds }) => rounds.join({ flush: () => undefined }),
   'a reader of its index': ({ log }, index) => log.hurry(index),
   'the end of the wait': ({ clock }) => clock.advance(limits.roundWaitMs),
 };
@@ -344,30 +341,6 @@ for (const [name, start] of Object.entries(roundStarters)) {
     one.endTurn();
     assert.is(one.replica.blocks.length, 1);
     assert.ok(one.rounds.isEmpty);
-  });
-}
-
-const streams = [
-  { name: "a client's writes", client: 7, isSpaced: true },
-  { name: 'commands without a client', client: 0, isSpaced: false },
-];
-
-for (const { name, client, isSpaced } of streams) {
-  test(`a stream of ${name} ${isSpaced ? 'shares rounds' : 'waits for no round'}`, () => {
-    const { clock, replica, log, put, endTurn } = world(256 * KiB);
-    const writes = 1_000;
-    const roundMs = 3;
-    const lastIndexes: number[] = [];
-    log.serve(20);
-    for (let write = 0; write < writes; write++) {
-      put('a', false, client);
-      endTurn();
-      lastIndexes.push(replica.last.index);
-      clock.advance(1);
-      log.groupCommitted([], lastIndexes.at(-roundMs) ?? 0);
-    }
-    const rounds = replica.blocks.length;
-    assert.ok(isSpaced ? rounds < 0.6 * writes : rounds === writes, `${rounds} rounds`);
   });
 }
 
