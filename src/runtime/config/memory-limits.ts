@@ -15,6 +15,8 @@ export const nodeMemoryBytes = shareOfMemory(3 / 4, {
 export const memoryShareBytesMin = 16 * KiB;
 /** V8's objects for one block of entries. */
 export const blockObjectBytes = 320;
+/** Entries that a busy group keeps in memory although every member has them. */
+export const settledEntriesBytes = 16 * KiB;
 /** Cache misses of a node after which its cache memory is divided again among its groups. */
 export const cacheMissesPerDivision = 256;
 /** The young generation of a thread's heap. V8's default is 48 MiB, which each would fill. */

@@ -14,8 +14,6 @@ export interface MemoryPlan {
   readonly logRingBytes: number;
   /** Entries for members that lag. */
   readonly entriesBytes: number;
-  /** Entries that the leader of one group keeps although every member has them. */
-  readonly settledBytes: number;
   /** Pages and buffers of open scans; for all nodes of the process. */
   readonly scansBytes: number;
 }
@@ -50,7 +48,6 @@ export function planMemory(options: MemorySizes, nodes = 1): MemoryPlan {
     ringsBytes: isRingRaised ? ringBytes : Math.min(ringBytes, part(32)),
     logRingBytes: Math.min(ringBytes, part(96)),
     entriesBytes: part(3),
-    settledBytes: limits.acceptBytesMax,
     scansBytes: Math.floor(rest / 8),
   };
 }

@@ -3,7 +3,7 @@
  * may use all. It is divided again after a number of applied bytes or missed reads, never by time.
  *
  *   rings, caches   by recent use (MemoryShares)
- *   entries         the groups that keep the most discard their oldest entries
+ *   entries         settled ones go at each apply; of the rest, the oldest of the largest groups
  *   memtables       the largest is written to a table
  */
 
@@ -21,15 +21,8 @@ import type { ReplicaState } from './replica-state.js';
  */
 export interface KeptEntries {
   readonly bytes: number;
-  /**
-   * Whether this is a follower that reaches all members, so that none is likely to need old
-   * entries.
-   */
-  readonly isSpare: boolean;
   /** Discards the oldest ones, down to `bytesMax`. */
   trim(bytesMax: number): void;
-  /** Like `trim`, but only at a leader, and only entries that no member, archive or snapshot needs. */
-  trimSettled(bytesMax: number): void;
 }
 
 export interface GroupBuffers {
@@ -37,6 +30,8 @@ export interface GroupBuffers {
   readonly cache: SharedBuffer;
   /** Returns undefined once the node has stopped. */
   entries(): KeptEntries | undefined;
+  /** Discards the entries that no member, archive or snapshot needs, but for the last batch. */
+  dropSettled(batchBytes: number): void;
   /** Writes the memtable to a table; never rejects. */
   flush(): Promise<void>;
 }
@@ -58,8 +53,6 @@ interface JoinedGroup {
 
 /** How often memory is divided while one budget of the rings is written. */
 const divisionsPerFill = 8;
-/** The fraction of the entries' memory that followers may use, in case they become leaders. */
-const sparePart = 1 / 4;
 
 /** Invariant: one memtable of the node is flushed at a time. */
 export class NodeMemory {
@@ -77,7 +70,7 @@ export class NodeMemory {
     this.#plan = plan;
     this.#rings = new MemoryShares(plan.ringsBytes);
     this.#caches = new MemoryShares(plan.cacheBytes);
-    this.#divisionBytes = Math.min(plan.ringsBytes / divisionsPerFill, plan.settledBytes);
+    this.#divisionBytes = Math.min(plan.ringsBytes / divisionsPerFill, limits.acceptBytesMax);
   }
 
   join(buffers: GroupBuffers): GroupMemory {
@@ -107,6 +100,7 @@ export class NodeMemory {
     // A batch goes into one memtable, however long it is.
     const most = Math.max(this.#plan.memtableBytes, bytes);
     member.memtableBytes = Math.min(most, member.memtableBytes + bytes);
+    member.buffers.dropSettled(bytes);
     this.#appliedBytes += bytes;
     if (this.#appliedBytes < this.#divisionBytes) return;
     this.#appliedBytes = 0;
@@ -116,12 +110,8 @@ export class NodeMemory {
   }
 
   #trimEntries(): void {
-    const { entriesBytes, settledBytes } = this.#plan;
     const all = [...this.#members].flatMap(({ buffers }) => buffers.entries() ?? []);
-    for (const entries of all) entries.trimSettled(settledBytes);
-    const spare = all.filter(({ isSpare }) => isSpare);
-    trimLargest(spare, entriesBytes * sparePart);
-    trimLargest(all, entriesBytes);
+    trimLargest(all, this.#plan.entriesBytes);
   }
 
   /** One at a time, because each holds a thread of libuv. */
@@ -294,8 +284,11 @@ export function groupBuffers(
     cache,
     entries: () => {
       const replica = node.runningReplica(group);
-      return replica && keptEntries(replica, deps);
+      if (replica === undefined) return undefined;
+      const trim = (bytesMax: number) => replica.trim(state.client.appliedIndex, bytesMax);
+      return { bytes: replica.memoryBytes, trim };
     },
+    dropSettled: (batchBytes) => dropSettled(deps, batchBytes),
     // A failure of LevelDB also fails its next write, which restores the state.
     flush: () => state.store.compact(noKey, noKey).catch(metrics.countFailure),
   };
@@ -320,26 +313,32 @@ export function usingMemory(meter: ReadCacheMeter, memory: () => GroupMemory): R
   return { values: both(meter.values), ranges: both(meter.ranges) };
 }
 
-function keptEntries(replica: PaxosGroup, deps: GroupBuffersDeps): KeptEntries {
-  const { node, state, changes, isTakingSnapshot } = deps;
-  const { appliedIndex } = state.client;
-  return {
-    get bytes() {
-      return replica.memoryBytes;
-    },
-    get isSpare() {
-      const { leader, membership } = replica;
-      if (leader === null || leader === node.self.node) return false;
-      return membership.members.every((member) => node.hears(member.node));
-    },
-    trim: (bytesMax) => replica.trim(appliedIndex, bytesMax),
-    trimSettled: (bytesMax) => {
-      // A snapshot ends by looking up its last entry, which would take a search of the log on disk.
-      if (replica.memoryBytes <= bytesMax || isTakingSnapshot()) return;
-      // `storedBy` is 0 at a follower, so only a leader trims here.
-      const stored = replica.membership.members.map((member) => replica.storedBy(member.node));
-      const settled = Math.min(appliedIndex, changes.wantedAfter, ...stored);
-      if (stored.length > 0) replica.trim(settled, bytesMax);
-    },
-  };
+/**
+ * Runs at each apply, because an entry that outlives two scavenges stays until a full collection.
+ * A journal that is short and wholly in memory is kept: the log's space is freed by rewriting it
+ * from there, where a longer one needs a snapshot.
+ */
+function dropSettled(deps: GroupBuffersDeps, batchBytes: number): void {
+  const replica = deps.node.runningReplica(deps.group);
+  // A snapshot ends by looking up its last entry, which would take a search of the log on disk.
+  if (replica === undefined || deps.isTakingSnapshot()) return;
+  const hasJournal = replica.nameAt(replica.journalBase) !== null;
+  if (hasJournal && replica.memoryBytes <= limits.linkingRebaseBytes) return;
+  const bytesMax = limits.settledEntriesBytes + batchBytes;
+  if (replica.memoryBytes <= bytesMax) return;
+  const { appliedIndex } = deps.state.client;
+  const index = Math.min(appliedIndex, deps.changes.wantedAfter, storedByAll(replica, deps.node));
+  replica.trim(index, bytesMax);
+}
+
+/**
+ * The index up to which no member needs entries. Only a leader knows it. A follower that hears all
+ * members expects none to lag; if it comes to lead one that does, it reads the log on disk.
+ */
+function storedByAll(replica: PaxosGroup, node: ReplicaNode): number {
+  const { leader, membership } = replica;
+  const nodes = membership.members.map((member) => member.node);
+  if (leader === null || nodes.length === 0) return 0;
+  if (leader === node.self.node) return Math.min(...nodes.map((one) => replica.storedBy(one)));
+  return nodes.every((one) => node.hears(one)) ? Infinity : 0;
 }

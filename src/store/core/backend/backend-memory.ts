@@ -81,7 +81,6 @@ const memoryPlan: MemoryPlan = {
   ringsBytes: 64 * KiB,
   logRingBytes: 64 * KiB,
   entriesBytes: 1024 * KiB,
-  settledBytes: 16 * KiB,
   scansBytes: 512 * KiB,
 };
 

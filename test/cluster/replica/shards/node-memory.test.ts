@@ -31,13 +31,13 @@ function groupOf(memory: NodeMemory) {
   const trim = (bytesMax: number): void => {
     entries.bytes = Math.min(entries.bytes, bytesMax);
   };
-  const entries = { bytes: 0, isSpare: false, trim, trimSettled: () => undefined };
+  const entries = { bytes: 0, trim };
   const [ring, cache, memtable] = [new Growing(), new Growing(), new Growing()];
   memtable.resize(plan.memtableBytes);
   const flush = async (): Promise<void> => {
     memtable.bytes = 0;
   };
-  const member = memory.join({ ring, cache, entries: () => entries, flush });
+  const member = memory.join({ ring, cache, entries: () => entries, dropSettled() {}, flush });
   const use = (): void => {
     for (const buffer of [ring, cache, memtable]) buffer.grow(64 * KiB);
     entries.bytes += 64 * KiB;
@@ -70,7 +70,8 @@ test('many busy groups stay within the budget, and one that is busy alone gets i
 test('a leader keeps few entries that all have, and all that a stopped member lacks', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ shards: 1 }));
   const write = async (): Promise<void> => {
-    for (let i = 0; i < 100; i++) await store.put(bytes('key'), new Uint8Array(4 * KiB));
+    const value = new Uint8Array(limits.linkingRebaseBytes / 64);
+    for (let i = 0; i < 100; i++) await store.put(bytes('key'), value);
   };
   const led = () => must(store.cluster.leaderOf(1)?.node.replica(1), 'a leader');
   await write();
@@ -96,26 +97,50 @@ test('memoryBytes sizes the cache, and refuses one that does not fit', () => {
   }
 });
 
-test('a leader keeps settled entries during a snapshot, unless memory is short', () => {
-  for (const isTaking of [false, true]) {
-    const trimmedUpTo: number[] = [];
+/** Node 1 has applied up to 9 and has 2 MiB of entries; node 2 has stored up to 7. */
+const busyLeader = {
+  leader: 1 as number | null,
+  memoryBytes: 2 * MiB,
+  hasJournal: false,
+  hearsAll: true,
+  isTakingSnapshot: false,
+  wantedAfter: Infinity,
+};
+const settling: [string, Partial<typeof busyLeader>, number][] = [
+  ['a leader drops what every member has', {}, 7],
+  ['a follower that hears all members drops what it has applied', { leader: 2 }, 9],
+  ['a follower keeps entries for a member that is away', { leader: 2, hearsAll: false }, 0],
+  ['a group without a leader keeps its entries', { leader: null }, 0],
+  ['entries stay until an archive has read them', { wantedAfter: 4 }, 4],
+  ['entries stay during a snapshot', { isTakingSnapshot: true }, 0],
+  ['a journal stays while it can be rewritten', { hasJournal: true, memoryBytes: MiB }, 0],
+  ['a longer journal goes', { hasJournal: true }, 7],
+  ['a part of a journal goes, however short', { memoryBytes: MiB }, 7],
+];
+
+for (const [name, change, expected] of settling) {
+  test(name, () => {
+    const it = { ...busyLeader, ...change };
+    let droppedUpTo = 0;
     const replica = {
-      memoryBytes: 1,
-      membership: { members: [{ node: 1 }] },
-      storedBy: () => 7,
-      trim: (index: number) => trimmedUpTo.push(index),
+      ...it,
+      membership: { members: [{ node: 1 }, { node: 2 }] },
+      nameAt: () => (it.hasJournal ? {} : null),
+      storedBy: (node: number) => (node === 1 ? 9 : 7),
+      trim: (index: number) => (droppedUpTo = index),
     };
     const deps = {
-      node: { runningReplica: () => replica },
+      node: { self: { node: 1 }, runningReplica: () => replica, hears: () => it.hearsAll },
       state: { client: { appliedIndex: 9 } },
-      changes: { wantedAfter: Infinity },
-      isTakingSnapshot: () => isTaking,
+      changes: it,
+      isTakingSnapshot: () => it.isTakingSnapshot,
     };
-    const entries = groupBuffers(deps as never, {} as never).entries();
-    entries?.trimSettled(0);
-    entries?.trim(0);
-    assert.equal(trimmedUpTo, isTaking ? [9] : [7, 9]);
-  }
-});
+    const buffers = groupBuffers(deps as never, {} as never);
+    buffers.dropSettled(100);
+    assert.is(droppedUpTo, expected);
+    buffers.entries()?.trim(0);
+    assert.is(droppedUpTo, 9, 'when memory is short, all that is applied goes');
+  });
+}
 
 test.run();
