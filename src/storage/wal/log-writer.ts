@@ -61,8 +61,6 @@ export interface LogUsage {
   readonly spares: number;
   readonly ballast: 'kept' | 'released';
   readonly bytesInUse: number;
-  /** The part of it in the segments that recovery may read. */
-  readonly segmentsBytes: number;
 }
 
 type WriterState =
@@ -380,8 +378,7 @@ export class LogWriter {
   /** Examines every file of the log, which delays the next batch. */
   usage(): LogUsage {
     const store = this.#store;
-    const bytes = { bytesInUse: store.bytesInUse(), segmentsBytes: store.bytesInUse('.wal') };
-    return { spares: store.spares(), ballast: store.ballast, ...bytes };
+    return { spares: store.spares(), ballast: store.ballast, bytesInUse: store.bytesInUse() };
   }
 
   /** Makes no system call. */

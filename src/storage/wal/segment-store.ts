@@ -237,11 +237,10 @@ export class SegmentStore {
     return this.#spares.numbers('zero').length;
   }
 
-  /** Bytes that the files of the log take, or those with this ending. */
-  bytesInUse(ending = ''): number {
+  /** Bytes that the files of the log take. */
+  bytesInUse(): number {
     let bytes = 0;
     for (const name of this.#fileSystem.list(this.#folder)) {
-      if (!name.endsWith(ending)) continue;
       bytes += alignUp(this.#fileSystem.stat(`${this.#folder}/${name}`)?.bytes ?? 0, 4096);
     }
     return bytes;

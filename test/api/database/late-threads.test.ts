@@ -15,10 +15,18 @@ const entry = new URL('../../../bundle/index.js', import.meta.url).href;
 /** Five of them move the state to its thread. */
 const filler = 'x'.repeat(limits.lightApplyBytesMax / 4);
 
-/** Runs `body` with the store `db` in a new process, and returns how many threads that started. */
+/**
+ * Runs `body` with the store `db` in a new process, and returns how many threads that started.
+ * `periodic` has the tasks of the store's intervals.
+ */
 function threadsOf(folder: string, body: string): number {
-  const program = `import { open } from '${entry}';
-    import assert from 'node:assert';
+  const program = `import assert from 'node:assert';
+    const [periodic, { setInterval: every }] = [[], globalThis];
+    globalThis.setInterval = (task, ms) => {
+      periodic.push(task);
+      return every(task, ms);
+    };
+    const { open } = await import('${entry}');
     let threads = 0;
     process.on('worker', () => threads++).on('exit', () => console.log(threads));
     const db = await open(process.argv[1]);
@@ -43,12 +51,17 @@ function logFiles(folder: string): Buffer[] {
   return names.map((name) => readFileSync(join(folder, name)));
 }
 
-testAddon('a reader starts no thread, and leaves the log as it is', async () => {
+testAddon('a reader starts no thread, however long it stays, and leaves the log alone', async () => {
   const folder = await closedStore();
   const before = logFiles(folder);
   const reads = `assert.equal(await db.get('key'), 'value');
     assert.deepEqual(await db.keys().all(), ['key']);
-    assert.equal((await db.health()).verdict, 'healthy')`;
+    assert.equal((await db.health()).verdict, 'healthy');
+    for (let round = 0; round < 10; round++) {
+      for (const task of periodic) task();
+      await db.keys().all();
+      await new Promise(setImmediate);
+    }`;
   assert.is(threadsOf(folder, reads), 0);
   assert.equal(logFiles(folder), before);
 });

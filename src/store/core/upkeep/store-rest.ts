@@ -15,6 +15,7 @@ import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import { isShortOfSpace, type Log, spaceLevels } from '../../../storage/wal/index.js';
 import type { Backend } from '../backend/backend.js';
+import { logBytesOf } from '../backend/light-folder.js';
 import type { OpenState } from '../backend/open-state.js';
 import type { WatchHistory } from '../log/watch-history.js';
 import type { Checkpoint } from './checkpoint.js';
@@ -120,9 +121,10 @@ export class StoreRest {
   }
 
   async #shouldSeal(): Promise<boolean> {
-    const { log, history, shards, maySeal } = this.#deps;
+    const { backend, directory, history, shards, maySeal } = this.#deps;
     if (history.isKept || maySeal?.() === false) return false;
-    const { segmentsBytes } = await log.usage();
+    // Not asked of the log, whose thread a store that only reads has not started.
+    const segmentsBytes = logBytesOf(backend.fileSystem, directory);
     if (segmentsBytes <= longLogBytesMin || !this.#hasRoom) return false;
     return segmentsBytes > sumOf(await Promise.all(shards().map(worthSnapshotBytes)));
   }
