@@ -1,6 +1,7 @@
 /**
  * The latency of lone calls to three nodes, beside PostgreSQL, Valkey and etcd with three processes
- * each. Ten rounds' worth of calls warm each kind of call; the first of them is reported apart.
+ * each. The first calls of each kind are reported apart, and many more warm it: until V8 has
+ * compiled all of a path, the slowest calls wait for its compiler.
  */
 import path from 'node:path';
 import { rowsOf, runInTurns, type Sample, type SuiteResult } from '../harness/index.js';
@@ -13,7 +14,8 @@ import { pidsOf } from './processes.js';
 import { startChild } from './run-in-child.js';
 import { startThemis } from './themis-members.js';
 
-const warmupRounds = 10;
+/** In multiples of the first calls. The gets come first, and warm most of a write's path too. */
+const shares = { warmReads: 100, warmWrites: 10, measured: 20 };
 const primaries = [
   { name: 'PostgreSQL', program: 'postgres', client: 'pg', start: startPostgres },
   { name: 'Valkey', program: 'valkey-server', client: 'ioredis', start: startValkey },
@@ -32,17 +34,19 @@ export async function measureLone(options: ClusterOptions, result: SuiteResult):
     for await (const side of startSides(options, result)) sides.push(side);
     for (const call of loneCallNames) {
       options.progress(`cluster: lone ${call}`);
-      const measure = async (workload: string, rounds: number): Promise<void> => {
-        const turns = sides.map(({ name, run }) => ({ name, run: () => run(call, loneCalls) }));
+      const measure = async (workload: string, rounds: number, calls: number): Promise<void> => {
+        const each = Math.ceil(calls / rounds);
+        const turns = sides.map(({ name, run }) => ({ name, run: () => run(call, each) }));
         const all = [...(await runInTurns(turns, { rounds }))];
         const samples = new Map(all.map(([name, own]) => [name, own.flatMap((one) => one ?? [])]));
         const parameters = { inFlight: 1, bytes: valueBytes };
         result.rows.push(...rowsOf({ workload, parameters, samples, durability: majority }));
       };
-      await measure(`first/${call}`, 1);
+      await measure(`first/${call}`, 1, loneCalls);
+      const warm = call === 'get' || call === 'scan' ? shares.warmReads : shares.warmWrites;
       // All at once, since these calls are not measured.
-      await Promise.all(sides.map(({ run }) => run(call, (warmupRounds - 1) * loneCalls)));
-      await measure(`lone/${call}`, options.rounds);
+      await Promise.all(sides.map(({ run }) => run(call, warm * loneCalls)));
+      await measure(`lone/${call}`, options.rounds, shares.measured * loneCalls);
     }
   } finally {
     await Promise.all(sides.map((side) => side.close()));

@@ -19,7 +19,7 @@ export interface ClusterOptions extends SuiteOptions, Timing {
   readonly kills: number;
   /** Ends those workloads. */
   readonly signal: AbortSignal;
-  /** Calls in one round of `lone`. */
+  /** The first calls of each kind in `lone`; its other counts are multiples. */
   readonly loneCalls: number;
   /** Puts a second that `rates` offers, ascending. */
   readonly offeredRates: readonly number[];
