@@ -51,10 +51,12 @@ function logFiles(folder: string): Buffer[] {
   return names.map((name) => readFileSync(join(folder, name)));
 }
 
-testAddon('a reader starts no thread, however long it stays, and leaves the log alone', async () => {
-  const folder = await closedStore();
-  const before = logFiles(folder);
-  const reads = `assert.equal(await db.get('key'), 'value');
+testAddon(
+  'a reader starts no thread, however long it stays, and leaves the log alone',
+  async () => {
+    const folder = await closedStore();
+    const before = logFiles(folder);
+    const reads = `assert.equal(await db.get('key'), 'value');
     assert.deepEqual(await db.keys().all(), ['key']);
     assert.equal((await db.health()).verdict, 'healthy');
     for (let round = 0; round < 10; round++) {
@@ -62,9 +64,10 @@ testAddon('a reader starts no thread, however long it stays, and leaves the log 
       await db.keys().all();
       await new Promise(setImmediate);
     }`;
-  assert.is(threadsOf(folder, reads), 0);
-  assert.equal(logFiles(folder), before);
-});
+    assert.is(threadsOf(folder, reads), 0);
+    assert.equal(logFiles(folder), before);
+  },
+);
 
 testAddon("a few writes start only the log's thread, in a new store and in an old one", () => {
   const folder = join(temporaryFolder(), 'store');

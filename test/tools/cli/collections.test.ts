@@ -174,6 +174,7 @@ test('commands get, put, delete and list records by key or index', async () => {
     ['get orders 7 --index byInvoice', 0, new RegExp(`"id":2.*${expiresMs}`)],
     ['get orders B --index byInvoice', 4],
     ['get orders seven', 2, /give a number/],
+    ['count orders --index byTime --prefix null', 2, /give \[null\] or/],
     ['put orders {"id":3,"invoice":"A"}', 1, /UNIQUE_CONFLICT/],
     ['put orders {"id":3} --ttl-ms 3600000 --json', 0, /"replaced":false/],
     ['scan orders --reverse --limit 1', 0, /^{"id":3,".expiresMs":\d+}\n$/],

@@ -186,7 +186,8 @@ async function partsOfWord(
   index: string | null,
   word: string,
 ): Promise<unknown[]> {
-  const json = 'give JSON such as ["ada", 7], and a long integer as {"$bigint": "7"}';
+  const json =
+    'give JSON such as ["ada", 7] or ["[a text]"], and a long integer as {"$bigint": "7"}';
   const given = word.startsWith('[')
     ? (withAdvice(word, json, () => parseJson(word)) as unknown[])
     : [word];
@@ -231,12 +232,14 @@ function withAdvice(word: string, advice: string, read: () => unknown): unknown 
   }
 }
 
-/** Refuses a word that may be a number, if the first field has both numbers and strings. */
+/** Refuses a word that the first field may have both as a string and as a number, or as null. */
 async function checkOneReading(
   collection: UntypedCollection,
   index: string | null,
   word: string,
 ): Promise<void> {
+  if (word === 'null' && collection.sorting(index).nulls !== undefined)
+    throw usageError('this index also has records without the field; give [null] or ["null"]');
   if (String(Number(word)) !== word) return;
   for (const reading of [word, Number(word)]) {
     if (typeof (await collection.storedPart(index, [], reading)) !== typeof reading) return;

@@ -118,36 +118,28 @@ async function rightsOf(context: CommandContext): ReturnType<ClusterControl['rig
   return { roles: held, confinement: Confinement.of(identity) };
 }
 
+function withFolder(context: CommandContext, use: TargetUse): Promise<void> {
+  const show = (store: Themis): Promise<void> => {
+    // Only the process that has the folder could have created it.
+    if (!store.supports.createIfMissing) return withProgram(context, store, use);
+    context.terminal.note(
+      'note: no program has this store open; none can open it while the console runs\n',
+    );
+    return use({ ...folderTarget(context, async () => store), holdsLock: true });
+  };
+  return withStore(context, show, { isReading: true, mayRepair: true });
+}
+
 /** Never opens the store itself after its program exits: the lock would block a restart. */
-async function withFolder(context: CommandContext, use: TargetUse): Promise<void> {
-  const { environment, terminal } = context;
+async function withProgram(context: CommandContext, first: Themis, use: TargetUse): Promise<void> {
   const location = storeFolder(context);
-  const targetOf = (store: () => Promise<Themis>): ConsoleTarget => ({
-    location,
-    flags: ['--dir', location],
-    holdsLock: false,
-    cluster: null,
-    health: async () => (await store()).health(),
-    events: async (limit) => (await store()).events({ limit }),
-    store,
-  });
-  const first = await environment.attachStore(location);
-  if (typeof first === 'string') {
-    const show = (opened: Themis) => {
-      terminal.note(
-        'note: no program has this store open; none can open it while the console runs\n',
-      );
-      return use({ ...targetOf(async () => opened), holdsLock: true });
-    };
-    return withStore(context, show, { isReading: true, mayRepair: true });
-  }
   const store = new ReopenedStore(async () => {
-    const attached = await environment.attachStore(location);
+    const attached = await context.environment.attachStore(location);
     if (typeof attached === 'object') return attached;
     const message = `No program has ${location} open. The console waits for one.`;
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }, first);
-  const target = targetOf(() => store.get());
+  const target = folderTarget(context, () => store.get());
   const health = async () => {
     const attached = await store.get();
     // The size shows whether the other process still has the store open.
@@ -155,4 +147,17 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
     return target.health();
   };
   await use({ ...target, health }).finally(() => store.close());
+}
+
+function folderTarget(context: CommandContext, store: () => Promise<Themis>): ConsoleTarget {
+  const location = storeFolder(context);
+  return {
+    location,
+    flags: ['--dir', location],
+    holdsLock: false,
+    cluster: null,
+    health: async () => (await store()).health(),
+    events: async (limit) => (await store()).events({ limit }),
+    store,
+  };
 }

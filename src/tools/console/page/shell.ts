@@ -8,7 +8,7 @@ import { addressOf, useAddress } from './parts/address.js';
 import { consoleEnded, type LiveView, useView } from './parts/api.js';
 import type { ViewProps } from './parts/cluster-parts.js';
 import { badge, choice, el, jobTones, type Markup } from './parts/elements.js';
-import { moment } from './parts/format.js';
+import { moment, timeZone } from './parts/format.js';
 import { ArchiveView } from './views/archive.js';
 import { CapacityView } from './views/capacity.js';
 import { CollectionsView } from './views/collections.js';
@@ -184,7 +184,11 @@ function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAb
     `section.health.${tone}`,
     { 'aria-label': 'Health' },
     el('p.sentence', { role: 'status' }, sentence),
-    el('p.where', el('span', about?.location), atMs > 0 && el('span', `as of ${moment(atMs)}`)),
+    el(
+      'p.where',
+      el('span', about?.location),
+      atMs > 0 && el('span', `as of ${moment(atMs)} ${timeZone}`),
+    ),
     list(findings.slice(0, findingsShown)),
     others.length > 0 && el('details', el('summary', `${others.length} more`), list(others)),
     about?.isCluster && isStopped && el('p.advice', advice),

@@ -155,7 +155,7 @@ export function loaded<T>(
   return [
     failure &&
       el('p.notice.warn', el('strong', lead), failure.message, ' ', el('code', failure.code)),
-    value !== null && show(value),
     isSlow && failure === null && el('p.as-of', `as of ${moment(atMs)}`),
+    value !== null && show(value),
   ];
 }

@@ -35,6 +35,8 @@ export function percent(ratio: number | null | undefined, decimals = 0): string 
   return `${value.toLocaleString('en-US', { maximumFractionDigits: decimals })} %`;
 }
 
+export const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+
 /** In the browser's time zone; with the date unless it is today. */
 export function moment(ms: number | null): string {
   if (ms === null) return 'never';

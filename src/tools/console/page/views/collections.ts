@@ -41,6 +41,9 @@ import { moment } from '../parts/format.js';
 
 const view = 'collections';
 const recordEveryMs = 3_000;
+const noMatch =
+  'No record matches. A date without a time is its midnight in UTC: ' +
+  `find a whole day with "${searchLabels.gte}" and "${searchLabels.lt}".`;
 
 export function CollectionsView(props: ViewProps): VNode {
   const application = applicationOf(props);
@@ -90,7 +93,7 @@ function Records({
   const isNew = definition === undefined && page.value !== null;
   useEffect(() => void (isNew && refreshViews()), [isNew]);
   const list = ({ keyFields, columns, columnsOmitted, rows }: RecordTable): Markup => {
-    if (rows.length === 0) return empty('No record matches.');
+    if (rows.length === 0) return empty(noMatch);
     const keyCell = (row: RecordRow): Markup => [
       rowButton(view, settings, 'key', row.key, row.label),
       row.cells === null && badge('bad', 'cannot be decoded'),
