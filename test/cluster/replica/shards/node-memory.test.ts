@@ -69,17 +69,17 @@ test('many busy groups stay within the budget, and one that is busy alone gets i
 
 test('a leader keeps few entries that all have, and all that a stopped member lacks', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ shards: 1 }));
-  const write = async (): Promise<void> => {
-    const value = new Uint8Array(limits.linkingRebaseBytes / 64);
+  const write = async (valueBytes: number): Promise<void> => {
+    const value = new Uint8Array(valueBytes);
     for (let i = 0; i < 100; i++) await store.put(bytes('key'), value);
   };
   const led = () => must(store.cluster.leaderOf(1)?.node.replica(1), 'a leader');
-  await write();
+  await write(limits.linkingRebaseBytes / 64);
   assert.ok(led().memoryBytes < 200 * KiB, `${led().memoryBytes} bytes`);
   const follower = store.cluster.hostsOf(1).find(({ isServing }) => !isServing);
   must(follower, 'a follower').node.stop();
   const lacked = led().nextIndex;
-  await write();
+  await write(4 * KiB);
   assert.ok(led().firstIndex <= lacked);
   await store.close();
 });
