@@ -95,6 +95,7 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['AQ==', 'bytes', Buffer.of(1)],
     ['"a""b"', 'string --quoting escaped', /^(?!.*--quoting escaped).*--quoting double/],
     ['t', 'boolean', true],
+    ['0xDEADBEEF00', 'bytes', /\\x before hexadecimal/],
     ['\\x01ff', 'bytes', Buffer.of(1, 255)],
     ['0xDEADBEEF01', 'bytes --quoting backslash', Buffer.from('deadbeef01', 'hex')],
     ['test1234', 'bytes --quoting backslash', /--binary-as-hex/],
@@ -110,6 +111,20 @@ test('a cell gets the named type, unless it has two readings', async () => {
   ];
   for (const [cell, type, wanted] of rows)
     await assertValue(`id;v\n1;${cell}`, `--types v:${type}`, wanted);
+});
+
+test('an export that a spreadsheet has saved needs the types of changed cells', async () => {
+  const rows: [cell: string, flags: string, wanted: unknown][] = [
+    ['19,9', '', /no value of an export.*--types/],
+    ['19,9', '--types v:number --decimal comma', 19.9],
+    ['1.234', '--types v:number --decimal comma', 1234],
+    ['1.2.2030', '--types v:date --date-order dmy', new Date('2030-02-01')],
+    ['8.80123E+12', '', /no value of an export/],
+    ['WAHR', '', /true or false/],
+    ["'WAHR", '', 'WAHR'],
+  ];
+  for (const [cell, flags, wanted] of rows)
+    await assertValue(`id;v;$expiresMs\n1;${cell};`, flags, wanted);
 });
 
 test('a cell is a date, unless it has two readings or none', async () => {
@@ -197,7 +212,7 @@ test('a value of JSON keeps its text, unless a type states another reading', asy
   type Row = [json: string, type: string, wanted: unknown];
   const rows: Row[] = [
     ...tags.flatMap(([json, value]): Row[] => [
-      [JSON.stringify(json), '', /only in an export; .*v:jsonb.*v:json /],
+      [JSON.stringify(json), '', /only in an export; .*--tags fields.*--tags types/],
       [JSON.stringify([{ a: json }]), 'jsonb', [{ a: json }]],
       [JSON.stringify([json]), 'json', [value]],
     ]),
@@ -216,6 +231,11 @@ test('a value of JSON keeps its text, unless a type states another reading', asy
   ];
   for (const [json, type, wanted] of rows)
     await assertValue(`{"id":1,"v":${json}}`, type && `--types v:${type}`, wanted);
+  for (const [json, value] of tags) {
+    const input = JSON.stringify({ id: 1, v: [json, '19.90', { $date: 1 }] });
+    await assertValue(input, '--tags fields', [json, '19.90', new Date(1)]);
+    await assertValue(input, '--tags types', [value, '19.90', new Date(1)]);
+  }
 });
 
 test('a fault names its line, and the records before it are stored', async () => {
@@ -268,10 +288,11 @@ test('--skip-invalid names a whole record, and stores those around it', async ()
   const rows: [text: string, line: number, flags?: string][] = [
     ...badLines.map((bad): [string, 2] => [lines(bad), 2]),
     ...['7', '"{"', '[{"id":"2"}]', '{}'].map((bad): [string, 2] => [array(bad), 2]),
-    ...['2,é', '\xef\xbb\xbfid,v', '2', '2,b,c'].map((bad): [string, 3] => [table(bad), 3]),
+    ...['2,é', '\xef\xbb\xbfid,v', '2,b,c'].map((bad): [string, 3] => [table(bad), 3]),
     [`[log] connected\n${lines('')}`, 1],
     ['[{"id":"1"},null,{"id":"3"},{"id":"4"}]', 1],
     [table(',"a\n1,fake\n7,inner"'), 3, '--quoting double'],
+    [table('2'), 3, '--quoting double'],
     [table('2,\x81'), 3, '--charset shift_jis'],
   ];
   for (const [text, line, flags = ''] of rows) {
@@ -310,10 +331,23 @@ test('a record without a known end stops the import, also with --skip-invalid', 
   }
 });
 
+test('no part of a record is stored that a bare line break has cut', async () => {
+  const cut = ['2|Main St\nApt 2', '2|Main St\n\nApt 2', 'Ann\nLee|x'];
+  for (const record of cut) {
+    for (const flags of ['', '--skip-invalid', '--skip-invalid --quoting none']) {
+      const { exit, err, records } = await imported(`id|v\n0|a\n1|a\n${record}\n3|c\n`, flags);
+      const ids = record.startsWith('2') ? ['0', '1'] : ['0'];
+      assert.equal([exit, records.map(({ id }) => id)], [2, ids], err);
+      assert.match(err, /part of its neighbour, so line \d was not stored either/);
+    }
+  }
+});
+
 test('a doubtful cell is stored, and reported unless an option decides', async () => {
   const rows: [input: string, stored: string, note: RegExp, flags: string][] = [
     ['id\tv\n1\t"Heroes"', 'Heroes', /quotes around v.*--quoting none/, '--quoting double'],
     ['id\tv\n1\tC:\\new', 'C:\\new', /--quoting backslash/, '--quoting none'],
+    ['id,v\n1,"C:\\\\a, b"', 'C:\\\\a, b', /--quoting escaped/, '--quoting double'],
     ['id,v\n1,NULL\n2,NULL', 'NULL', /^line 2, line 3: .*--null 'NULL'/, '--null NA'],
   ];
   for (const [input, stored, note, flags] of rows) {
@@ -351,7 +385,7 @@ test('a value that may have changed is stored with a warning', async () => {
     [large, '--types v:bigint', 41808350290109490n, /^$/],
     [exported(large), '', Number(41808350290109490n), /^$/],
     ['id,v\n1,"{""$set"":[1,1]}"', '--types v:json', new Set([1]), /type jsonb/],
-    ['id,v\n1,0x12', '--types v:bytes', Buffer.from('0x12', 'base64'), /as base64/],
+    ['id,v\n1,ab12', '--types v:bytes', Buffer.from('ab12', 'base64'), /as base64/],
     ['id,v\n1,DEADBEEF', '--types v:bytes', Buffer.from('DEADBEEF', 'base64'), /as base64/],
     ['id,v\n1,1970-01-01 00:00:00.123999Z', berlin, new Date(123), /v was cut/],
     ['id,v\n1,1970-01-01 01:00:00.123000', berlin, new Date(123), /^$/],

@@ -256,6 +256,12 @@ const importLines = dataCommand(
         defaultText: 'double',
       },
       {
+        key: 'tags',
+        kind: 'choice',
+        choices: ['fields', 'types'],
+        description: 'what $set, $bigint and the like are in JSON that is no export',
+      },
+      {
         key: 'null',
         kind: 'list',
         placeholder: 'word,...',

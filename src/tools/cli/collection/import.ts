@@ -120,6 +120,7 @@ async function addAll(running: RunningImport, input: InputChunks): Promise<void>
 async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): Promise<void> {
   const { context, types, batches, note } = running;
   const conversions = new Set<string>();
+  const tags = context.settings.text('tags');
   let target: ImportTarget | undefined;
   let records = 0;
   let [isExport, lacksEnd] = [false, false];
@@ -143,13 +144,14 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
           throw usageError(`${digits} is too long for a number; ${advice}`);
         },
       };
-      const found = parseRecord(line.text, { isEscaped: isExport, conversions, long, types });
+      const found = parseRecord(line.text, { isEscaped: isExport, conversions, long, types, tags });
       const record = types.applyTo(found.record, { dialect: null, doubt });
       return { ...found, record, characters: line.text.length };
     });
     if (parsed === null && isLeftOpen(line.text))
       throw usageError(`${location} leaves a bracket or quote open; put each record on one line`);
     if (parsed?.definition !== undefined) {
+      if (tags === 'fields') throw usageError('the tags of an export are types; leave out --tags');
       await batches.flush();
       target = plannedTarget(context, parsed.definition);
       [records, isExport, lacksEnd] = [0, true, true];
@@ -172,6 +174,8 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
 
 async function addCsv(running: RunningImport, input: PeekedInput): Promise<void> {
   const { context, types, batches, note } = running;
+  if (context.settings.text('tags') !== null)
+    throw usageError('--tags is for JSON; give a column of CSV the type json or jsonb');
   let target = await findTarget(running);
   let location = '';
   const table = new CsvTable(input, context.settings, {

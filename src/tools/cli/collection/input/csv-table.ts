@@ -1,8 +1,9 @@
 /**
  * Turns the rows of CSV into records, as spreadsheets and databases mean them.
  *
- * Invariant: a row of several lines ends the import if a stray quote may have joined them. So a row
- * that is skipped is one whole record.
+ * Invariant: a row that is stored or skipped is one whole record. So the import ends at a row of
+ * several lines that a stray quote may have joined, and at a short row that a line break may have
+ * cut from its neighbour.
  */
 import { usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
@@ -83,13 +84,42 @@ export class CsvTable {
   /** The rows below the header, except empty lines. Throws THEMIS_USAGE for broken quoting. */
   async *rows(): AsyncGenerator<CsvRow> {
     const { dialect, titleLines, titleBytes } = this.header;
-    for await (const row of csvRows(this.#input.from(titleBytes), dialect, titleLines + 1)) {
-      const isHeader = row.line === titleLines + 1;
-      if (isHeader) this.#headerRow = row;
-      const fault = this.#faultOfEnd(row, isHeader);
-      if (fault !== null) throw usageError(`${locationOf(row)}: ${fault}`);
-      if (!isHeader && (row.bytes > 1 || row.quoted.length > 0)) yield row;
+    // A row waits for the next one, which may be the rest of its last cell.
+    let held: CsvRow | null = null;
+    try {
+      for await (const row of csvRows(this.#input.from(titleBytes), dialect, titleLines + 1)) {
+        const isHeader = row.line === titleLines + 1;
+        if (isHeader) this.#headerRow = row;
+        const fault = this.#faultOfEnd(row, isHeader);
+        if (fault !== null) throw usageError(`${locationOf(row)}: ${fault}`);
+        if (isHeader || (row.bytes <= 1 && row.quoted.length === 0)) continue;
+        const previous: CsvRow | null = held;
+        held = null;
+        if (this.#mayBeFragment(row)) throw usageError(this.#faultOfFragment(row, previous));
+        if (previous !== null) yield previous;
+        held = row;
+      }
+    } finally {
+      // Also before an error. It is null when the caller stops.
+      if (held !== null) yield held;
     }
+  }
+
+  /** A stated quoting says that the line breaks of a cell are quoted or escaped. */
+  #mayBeFragment({ cells }: CsvRow): boolean {
+    if (this.#isQuotingStated && this.header.dialect.quoting !== 'none') return false;
+    return (
+      cells.length < this.header.columns.length && !this.#fits(cells.length) && !isBlank(cells)
+    );
+  }
+
+  #faultOfFragment(row: CsvRow, previous: CsvRow | null): string {
+    const left = previous === null ? '' : `, so ${locationOf(previous)} was not stored either`;
+    return (
+      `${locationOf(row)}: ${this.#faultOfLength(row.cells.length)}. It may be a part of its ` +
+      `neighbour${left}; write the file with quotes around line breaks, or if it has them, ` +
+      'add --quoting double'
+    );
   }
 
   /** A fault after which the end of the row is unknown. */
@@ -113,7 +143,7 @@ export class CsvTable {
     const { columns, dialect } = this.header;
     const { doubt } = this.#reading;
     const { cells } = row;
-    if (cells.every((cell) => /^[ \t]*$/.test(cell))) {
+    if (isBlank(cells)) {
       doubt('skipped, since all cells are empty');
       return null;
     }
@@ -143,12 +173,17 @@ export class CsvTable {
 
   #exported(cells: readonly string[]): CsvRecord {
     const { types, doubt } = this.#reading;
-    const fields = this.header.columns.flatMap((name, at) =>
-      cells[at] ? [[name, valueOfCell(cells[at])] as const] : [],
-    );
+    const { columns, dialect } = this.header;
+    const fields = columns.flatMap((name, at) => {
+      const cell = cells[at];
+      if (!cell) return [];
+      // A spreadsheet saves numbers and dates as its region writes them.
+      const isTyped = types.typeOf(name) !== undefined && /^-?\d/.test(cell);
+      return [[name, isTyped ? cell : valueOfCell(cell)] as const];
+    });
     const expiry = cells.at(-1);
     return {
-      record: types.applyTo(Object.fromEntries(fields), { dialect: null, doubt }),
+      record: types.applyTo(Object.fromEntries(fields), { dialect, doubt }),
       expiresMs: expiry ? Number(expiry) : undefined,
     };
   }
@@ -169,6 +204,8 @@ export class CsvTable {
     if (this.#nulls === null && !isQuoted && isNullWord(cell) && isText)
       doubt(`${column} has the string ${cell}; ${nullAdvice(cell)}`);
     if (isEscaped) return cell.replace(/\\(.)/gs, (_, next: string) => escapes[next] ?? next);
+    if (isQuoted && !this.#isQuotingStated && cell.includes('\\\\'))
+      doubt(`${column} keeps a doubled backslash; if Spark wrote the file, add --quoting escaped`);
     if (!this.#mayLackQuoting()) return cell;
     if (!isQuoted && /\\[\\nrt]/.test(cell))
       doubt(`${column} keeps its backslashes; if they are escapes, add --quoting backslash`);
@@ -203,6 +240,10 @@ export class CsvTable {
       });
     });
   }
+}
+
+function isBlank(cells: readonly string[]): boolean {
+  return cells.every((cell) => /^[ \t]*$/.test(cell));
 }
 
 export function locationOf({ line, lastLine }: CsvRow): string {

@@ -198,8 +198,9 @@ function parseBytes(text: string, { dialect, doubt }: TextSource): Buffer {
     doubt('has 0x, which was read as no bytes; MySQL may write null so, but not with TO_BASE64');
   if (isHex && (isDump || text.startsWith('\\'))) return Buffer.from(text.slice(2), 'hex');
   if (isDump) throw usageError('dump it with mysql --binary-as-hex, or give the type base64');
+  if (isHex) throw usageError('write \\x before hexadecimal digits, or give the type base64');
   const bytes = parseBase64(text);
-  if (/^(?:0x)?[\da-f]+$/i.test(text))
+  if (/^[\da-f]+$/i.test(text))
     doubt('was read as base64; if it is hexadecimal, write \\x and the digits');
   return bytes;
 }

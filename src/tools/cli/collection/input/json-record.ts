@@ -49,8 +49,10 @@ export interface RecordReading {
   /** Gets a sentence for each type that MongoDB has and JavaScript lacks. */
   readonly conversions?: Set<string>;
   readonly long?: LongNumbers;
-  /** Of an import. Unless it reads an export, a tag of Themis needs a field with a type. */
+  /** Of an import. Unless it reads an export, a tag of Themis needs `tags`, or a field's type. */
   readonly types?: StatedTypes;
+  /** `types` or `fields`: how to read those tags. */
+  readonly tags?: string | null;
 }
 
 export function parseRecord(text: string, reading: RecordReading): ParsedRecord {
@@ -158,7 +160,7 @@ function isObject(json: unknown): json is JsonObject {
 /** Replaces MongoDB's tags by those of Themis. An export of Themis escapes fields of those names. */
 function retagged(json: unknown, reading: RecordReading, path: JsonPath, outer?: string): unknown {
   if (typeof json !== 'object' || json === null) return json;
-  const { isEscaped, types, conversions } = reading;
+  const { isEscaped, types, tags, conversions } = reading;
   const field = fieldAt(path);
   // The type of a field holds for all values within it.
   const type = types?.typeOf(field) ?? outer;
@@ -180,11 +182,10 @@ function retagged(json: unknown, reading: RecordReading, path: JsonPath, outer?:
   const [only = ''] = names.length === 1 ? names : [];
   if (only === '$date') return fromDate(inner(json[only], only), field, types);
   if (isEscaped || types === undefined || type !== undefined) return fields(/^\$\$/);
-  if (isTag(only, json[only])) {
-    const advice = types.advice(field, 'jsonb to keep it as a field', 'json to read it as a type');
-    throw usageError(`${field} has ${only}, which is a type only in an export; ${advice}`);
-  }
-  return fields(/^\$/);
+  if (!isTag(only, json[only]) || tags === 'fields') return fields(/^\$/);
+  if (tags === 'types') return fields(/^\$\$/);
+  const advice = 'add --tags fields to keep it as a field, or --tags types to read it as a type';
+  throw usageError(`${field} has ${only}, which is a type only in an export; ${advice}`);
 }
 
 /** MongoDB's update `{"$set": {"a": 1}}` is none. */

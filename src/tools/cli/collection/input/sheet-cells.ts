@@ -16,6 +16,11 @@ const wordStart = /^[\p{L}_]/u;
 const jsonWord = /^(?:true|false|null)\s*$/i;
 /** Spreadsheets read `March 1` and `SEPT2` as dates. */
 const monthAndNumber = /^(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\p{L}*\W*\d/iu;
+/** In other languages: `März 2020`, `오후 3:00`. */
+const wordAndNumbers = /^\p{L}+\.?[ /-]\d[\d ,./:-]*$/u;
+const foreignBoolean =
+  /^(?:wahr|falsch|vrai|faux|verdade(?:ro|iro)|vero|falso|waar|onwaar|prawda|fałsz|истина|ложь)\s*$/iu;
+const convertedWords = [jsonWord, foreignBoolean, monthAndNumber, wordAndNumbers];
 /** A spreadsheet that expects another delimiter ignores the quotes, and begins a cell here. */
 const innerFormula = /([;\t\r\n])(?=[ '"]*[=+@-])/g;
 const guardedFormula = /([;\t\r\n])'(?=[ '"]*[=+@-])/g;
@@ -27,7 +32,7 @@ export function cellOf(value: unknown): string {
 function unguardedCell(value: unknown): string {
   if (value instanceof Date) return value.toISOString();
   if (typeof value !== 'string') return JSON.stringify(toTagged(value));
-  const isPlain = wordStart.test(value) && !jsonWord.test(value) && !monthAndNumber.test(value);
+  const isPlain = wordStart.test(value) && !convertedWords.some((form) => form.test(value));
   return isPlain ? value : `'${value}`;
 }
 
@@ -37,13 +42,17 @@ export function valueOfCell(guarded: string): unknown {
   if (cell.startsWith("'")) return cell.slice(1);
   // A spreadsheet saves booleans in capitals.
   if (jsonWord.test(cell)) return JSON.parse(cell.trim().toLowerCase());
-  if (wordStart.test(cell)) return cell;
+  if (wordStart.test(cell) && !foreignBoolean.test(cell)) return cell;
   const date = parseIsoDate(cell);
   if (date !== null) return date;
-  if (/^(?:[[{]|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$)/i.test(cell))
+  // Not with a capital E, after which a spreadsheet has kept only six digits.
+  if (/^(?:[[{]|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$)/.test(cell))
     return parseJson(cell, { isEscaped: true });
   const shown = JSON.stringify(cell.slice(0, 60));
-  throw usageError(`${shown} is no value of an export; put an apostrophe before a string`);
+  throw usageError(
+    `${shown} is no value of an export. For a number or date that a spreadsheet has saved, give ` +
+      'the column its type with --types; write a boolean as true or false, and a string after an apostrophe',
+  );
 }
 
 export function fieldOfColumn(cell: string): string {
