@@ -68,7 +68,6 @@ export interface MachineHost {
 
 const partBytes = 700;
 const stallMs = 700;
-const hashEvery = 16;
 
 export class KvMachine implements GroupListener {
   readonly #host: MachineHost;
@@ -267,7 +266,6 @@ export class KvMachine implements GroupListener {
     this.#last = { ballot: entry.ballot, chain: entry.chain };
     const hash = (this.#valuesHash ^ Math.imul(index, 0x9e3779b1)) >>> 0;
     this.#host.applied(entry, hash);
-    if (index % hashEvery === 0) this.#node?.stateHash(this.#host.group, index, BigInt(hash));
     if (kind === entryKinds.command) this.#answer(`${client}/${clientSequence}`, answer);
     if (kind === entryKinds.sessionStart) {
       this.#forgetAnswers();

@@ -9,7 +9,7 @@ import { type Ballot, epochMax, epochOf, nodeMax, nodeOf } from './ballot.js';
 import { type EntryBlock, entryKinds } from './entry-block.js';
 import { type MemberName, type Membership, votersOf } from './membership.js';
 import { decodeMembership } from './membership-codec.js';
-import type { GroupMessage, Message, StateHashMessage } from './message.js';
+import type { GroupMessage, Message } from './message.js';
 
 /**
  * Requests bind only the receiver and count towards no quorum. The sender counts the answers by its
@@ -24,7 +24,7 @@ const requests: ReadonlySet<Message['type']> = new Set(['prepare', 'fetch', 'acc
  */
 export function mayEnter(
   from: MemberName,
-  message: GroupMessage | StateHashMessage,
+  message: GroupMessage,
   { members, removed }: Membership,
 ): boolean {
   const { node, incarnation } = from;

@@ -64,7 +64,7 @@ export {
   type NodeGroupEffect,
   PaxosNode,
 } from './paxos-node.js';
+export { markIn, rangeMark, splitAt } from './range-marks.js';
 export type { ReplicatedLog, WriteNumber } from './replicated-log.js';
 export { WriteSessionTable } from './session-table.js';
 export { SingleVoter } from './single-voter.js';
-export { markIn, rangeMark, splitAt, stateMark } from './state-marks.js';

@@ -8,7 +8,7 @@
  *   transfer                           the leader asks the receiver to take over
  *   snapshot -> snapshotProgress       state for a member whose entries are gone
  *   rangeQuery -> rangeAnswer          between any two members, for a damaged state; no ballot
- *   stateHash                          the state's hash at an index: members compare
+ *   stateHash                          sent only by 0.5.0, and ignored
  *
  * A ballot that is lower than the receiver's promise is answered with a nack that names it.
  */
@@ -48,7 +48,7 @@ export interface Heartbeat {
   readonly isBusy?: true;
 }
 
-/** Broadcasts the hash of the sender's state once `index` was applied. */
+/** Nodes of 0.5.0 send it after a snapshot. It is decoded, because its packet has other messages. */
 export interface StateHashMessage {
   readonly type: 'stateHash';
   readonly group: number;

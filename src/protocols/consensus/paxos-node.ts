@@ -17,8 +17,7 @@ import type { GroupEffect } from './group-effect.js';
 import type { GroupEvent } from './group-event.js';
 import type { GroupReplica } from './group-replica.js';
 import { type MemberName, type Membership, memberOf } from './membership.js';
-import type { Envelope, Message, StateHashMessage } from './message.js';
-import { type Divergence, StateHashes } from './state-hashes.js';
+import type { Envelope, Message } from './message.js';
 
 export type NodeEvent =
   /** A message arrived; its bytes were decoded for this cluster. */
@@ -31,32 +30,15 @@ export type NodeEvent =
   | { readonly type: 'tick' }
   | { readonly type: 'group'; readonly group: number; readonly event: GroupEvent }
   /** The node's log makes progress, or does not any more. */
-  | { readonly type: 'fitness'; readonly fit: boolean }
-  /** The state of a group, once `index` was applied, has this hash; members compare. */
-  | {
-      readonly type: 'stateHash';
-      readonly group: number;
-      readonly index: number;
-      readonly hash: bigint;
-    };
+  | { readonly type: 'fitness'; readonly fit: boolean };
 
 export type NodeEffect =
   /** All messages of this step to one node, in order. */
   | { readonly type: 'send'; readonly to: number; readonly envelopes: readonly Envelope[] }
   /** All effects of groups but `send`. */
-  | { readonly type: 'group'; readonly group: number; readonly effect: NodeGroupEffect }
-  /** A quorum has another state than that member at the same index. */
-  | {
-      readonly type: 'memberDiverged';
-      readonly group: number;
-      readonly node: number;
-      readonly index: number;
-    };
+  | { readonly type: 'group'; readonly group: number; readonly effect: NodeGroupEffect };
 
-export type NodeGroupEffect =
-  | Exclude<GroupEffect, { readonly type: 'send' }>
-  /** A quorum has another state than this node at the same index: the state must not be used. */
-  | { readonly type: 'stateDiverged'; readonly index: number };
+export type NodeGroupEffect = Exclude<GroupEffect, { readonly type: 'send' }>;
 
 /** Observes the steps of replicas, for metrics; changes nothing. */
 export interface GroupObserver {
@@ -92,7 +74,6 @@ interface NodeGroup<Replica> {
   membership: Membership;
   /** Whether its members count as peers. False until the group has had a replica on this node. */
   isCounted: boolean;
-  hashes: StateHashes | null;
 }
 
 const none: ReadonlySet<never> = new Set();
@@ -144,7 +125,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     const { membership } = replica;
     const isCounted = replica.nextIndex > 1 || memberOf(membership, this.#self.node) !== undefined;
     const leader = replica.leader ?? 0;
-    const hosted = { group, replica, leader, membership, isCounted, hashes: null };
+    const hosted = { group, replica, leader, membership, isCounted };
     this.#hosted.set(group, hosted);
     this.#list(hosted);
     this.#count(hosted, 1);
@@ -189,9 +170,6 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
       case 'fitness':
         this.#connectivity.setFit(event.fit);
         break;
-      case 'stateHash':
-        this.#stateHash(event.group, event.index, event.hash, effects);
-        break;
     }
     this.#tickConcerned(nowMs, effects);
     for (const [to, heartbeat] of this.#connectivity.beats(nowMs)) this.#send(to, 0, heartbeat);
@@ -225,14 +203,13 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
       return;
     }
     const hosted = this.#hosted.get(message.group);
-    if (hosted === undefined) return;
+    if (hosted === undefined || message.type === 'stateHash') return;
     const { membership } = hosted.replica;
     if (!mayEnter(from, message, membership)) return;
     if (from.incarnation > incarnationOf(from.node, membership)) {
       this.#newer.set(from.node, from.incarnation);
     }
-    if (message.type === 'stateHash') this.#compare(hosted, from, message, effects);
-    else this.#stepGroup(hosted, { type: 'message', from, message }, nowMs, effects);
+    this.#stepGroup(hosted, { type: 'message', from, message }, nowMs, effects);
   }
 
   /** Ticks the groups whose time has come, and those whose leader's connectivity changed. */
@@ -289,33 +266,6 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     const envelopes = this.#outgoing.get(to);
     if (envelopes === undefined) this.#outgoing.set(to, [envelope]);
     else envelopes.push(envelope);
-  }
-
-  /** Broadcasts this node's state hash to all members, and compares it. */
-  #stateHash(group: number, index: number, hash: bigint, effects: NodeEffect[]): void {
-    const hosted = this.#hosted.get(group);
-    if (hosted === undefined) return;
-    const message: StateHashMessage = { type: 'stateHash', group, index, hash };
-    for (const { node, incarnation } of hosted.replica.membership.members) {
-      if (node !== this.#self.node) this.#send(node, incarnation, message);
-    }
-    this.#compare(hosted, this.#self, message, effects);
-  }
-
-  #compare(
-    hosted: NodeGroup<Replica>,
-    from: MemberName,
-    { group, index, hash }: StateHashMessage,
-    effects: NodeEffect[],
-  ): void {
-    hosted.hashes ??= new StateHashes();
-    const found = hosted.hashes.add(from, index, hash, hosted.replica.membership);
-    for (const divergence of found) effects.push(this.#effectOf(group, divergence));
-  }
-
-  #effectOf(group: number, { node, index }: Divergence): NodeEffect {
-    if (node !== this.#self.node) return { type: 'memberDiverged', group, node, index };
-    return { type: 'group', group, effect: { type: 'stateDiverged', index } };
   }
 
   /**

@@ -3,7 +3,7 @@ import { KiB, MiB } from '../base/index.js';
 
 /** Time between the starts of two passes. The hour that is left of a day is for restarts. */
 export const comparisonIntervalMs = 23 * 3_600_000;
-/** A linked state is also compared when its log has grown by this multiple of its size. */
+/** A state is also compared when its log has grown by this multiple of its size. */
 export const comparisonLogFactor = 2;
 /** A leader checks this often whether a pass is due, first this long after its node's start. */
 export const comparisonDelayMs = 60_000;

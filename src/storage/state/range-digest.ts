@@ -35,10 +35,15 @@ const readAhead = 128;
 /** Bytes of a listed key's hash. */
 const hashBytes = 8;
 
+interface DigestDeps extends Pick<SnapshotTaskDeps, 'store' | 'kernel' | 'check'> {
+  /** Called once later applies can no longer affect the digest. */
+  readonly begun?: () => void;
+}
+
 /** Throws THEMIS_STATE_CORRUPT when a record fails its checks. */
 export async function digestRange(
   { from, listsKeys }: DigestQuery,
-  { store, kernel, begun, check }: Pick<SnapshotTaskDeps, 'store' | 'kernel' | 'begun' | 'check'>,
+  { store, kernel, begun, check }: DigestDeps,
 ): Promise<RangeDigest> {
   const state = store.snapshot();
   begun?.();

@@ -25,8 +25,6 @@ export interface SnapshotTaskDeps {
   readonly directory: string;
   readonly identity: Identity;
   readonly wallMs: number;
-  /** Called once the snapshot's contents are fixed; later applies no longer affect them. */
-  readonly begun?: () => void;
   /** Called between reads, except for a small state; throwing aborts the work. */
   readonly check?: () => void;
 }
@@ -36,8 +34,6 @@ export interface WrittenSnapshot {
   readonly entries: number;
   readonly bytes: number;
   readonly path: string;
-  /** Equal for equal states of one index (state-hash.ts). */
-  readonly stateHash: bigint;
 }
 
 /**
@@ -48,7 +44,6 @@ export interface WrittenSnapshot {
 export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<WrittenSnapshot> {
   const { store, fileSystem, kernel, directory } = deps;
   const state = store.snapshot();
-  deps.begun?.();
   let writer: SnapshotWriter | null = null;
   try {
     const meta = await readMeta(state, kernel);
@@ -63,8 +58,8 @@ export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<Writte
     await readRecords(state, writer, deps);
     const manifest = writer.finish();
     writer = null;
-    const { index, entries, fileBytes: bytes, stateHash } = manifest;
-    return { index, entries, bytes, path, stateHash };
+    const { index, entries, fileBytes: bytes } = manifest;
+    return { index, entries, bytes, path };
   } finally {
     writer?.abort();
     await state.close();

@@ -270,7 +270,7 @@ test('former incarnations, strangers and letters to others are not listened to',
     receive(transfer(0), { to: 3 }),
     receive(transfer(0), { toIncarnation: 2 }),
     receive(transfer(8)),
-    receive({ type: 'stateHash', group: 0, index: 1, hash: 1n }, from(5, 1)),
+    receive({ type: 'stateHash', group: 0, index: 1, hash: 1n }, from(2, 1)),
     receive({ type: 'heartbeat', boot: 1, sequence: 1, echo: 0, heard: [], fit: true }, from(2, 7)),
   ];
   for (const [i, event] of dropped.entries()) {
@@ -351,32 +351,6 @@ test('heartbeats go to the nodes that share a group, as memberships change', () 
   node.removeGroup(0);
   assert.equal([receivers(300), node.wakeAtMs], [[], Number.POSITIVE_INFINITY]);
   assert.equal(step({ type: 'group', group: 0, event: { type: 'tick' } }, 301), []);
-});
-
-test('a state hash is told to all members; whoever differs from a quorum is named', () => {
-  const { step } = nodeWith(2);
-  step({ type: 'tick' }, 0);
-  const told = step({ type: 'stateHash', group: 1, index: 8, hash: 6n }, 1);
-  const message = { type: 'stateHash', group: 1, index: 8, hash: 6n } as const;
-  assert.equal(
-    told.map((effect) => effect.type === 'send' && [effect.to, effect.envelopes[0]?.message]),
-    [
-      [2, message],
-      [3, message],
-    ],
-  );
-  const other = { ...message, hash: 5n };
-  const from = (node: number) => ({ from: { node, incarnation: 1 } });
-  assert.equal(step(receive(other, from(2)), 2), []);
-  const [own] = step(receive(other, from(3)), 3);
-  assert.ok(own?.type === 'group' && own.group === 1);
-  assert.ok(own.type === 'group' && own.effect.type === 'stateDiverged' && own.effect.index === 8);
-  const later = { ...message, index: 9 };
-  step({ type: 'stateHash', group: 1, index: 9, hash: 6n }, 4);
-  step(receive(later, from(2)), 5);
-  assert.equal(step(receive({ ...later, hash: 7n }, from(3)), 6), [
-    { type: 'memberDiverged', group: 1, node: 3, index: 9 },
-  ]);
 });
 
 test('an observer sees every step of every group, and what came of it', () => {

@@ -182,9 +182,6 @@ export class HostedReplica {
       case 'range':
         listener.range?.(effect.from, effect.message);
         break;
-      case 'stateDiverged':
-        listener.stateDiverged(effect.index);
-        break;
     }
   }
 

@@ -14,7 +14,7 @@ export class PausedState {
   readonly #state: StateClient;
   readonly #checks: TimerHandle;
   #leftMs = pauseMsMax;
-  isPaused = true;
+  #isPaused = true;
 
   constructor(state: StateClient, timers: Timers) {
     this.#state = state;
@@ -26,8 +26,8 @@ export class PausedState {
   }
 
   release(): void {
-    if (!this.isPaused) return;
-    this.isPaused = false;
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
     this.#checks.cancel();
     this.#state.release();
   }

@@ -15,14 +15,12 @@ import { type Checkpoint, stateDirectory } from '../../../store/core/index.js';
 import { PausedState } from './paused-state.js';
 import type { ReplicaSnapshotsDeps } from './replica-snapshots.js';
 
-type Feed = (blocks: readonly EntryBlock[], index: number) => void;
-
 /** Invariant: one mark is expected, and one range is hashed, at a time. */
 export class RangeDigests {
   readonly #deps: ReplicaSnapshotsDeps;
   readonly #checkpoint: Checkpoint;
-  /** Set until the expected mark has passed. Only then does `committed` need the entries. */
-  query: DigestQuery | null = null;
+  /** Set until the expected mark has passed. */
+  #query: DigestQuery | null = null;
   #expected: { readonly id: number; readonly digest: Deferred<RangeDigest | ThemisError> } | null =
     null;
   #pass: BackgroundPass | null = null;
@@ -35,12 +33,11 @@ export class RangeDigests {
     this.#checkpoint = checkpoint;
   }
 
-  /** Whether so much was written that a linked state should not wait for its daily comparison. */
+  /** Whether so much was written that the state should not wait for its daily comparison. */
   get isDue(): boolean {
     const { log, snapshotLogBytes } = this.#deps;
-    const { newest } = this.#checkpoint;
-    if (newest?.kind !== 'links') return false;
-    const interval = Math.max(snapshotLogBytes, limits.comparisonLogFactor * newest.bytes);
+    const stateBytes = this.#checkpoint.newest?.bytes ?? 0;
+    const interval = Math.max(snapshotLogBytes, limits.comparisonLogFactor * stateBytes);
     return log.takenBytes - this.#comparedAtBytes >= interval;
   }
 
@@ -56,7 +53,7 @@ export class RangeDigests {
     // A range is short, so the last quarter of its time suffices to catch up.
     this.#pass.progress = 1;
     this.#expected?.digest.resolve(missed());
-    this.query = query;
+    this.#query = query;
     this.#expected = { id, digest: new Deferred() };
   }
 
@@ -77,29 +74,30 @@ export class RangeDigests {
     return digest;
   }
 
-  /** Passes committed entries on, and holds the state at the expected mark. */
-  committed(blocks: readonly EntryBlock[], index: number, feed: Feed): void {
-    const { query } = this;
-    const expected = must(this.#expected, 'a mark is expected');
-    const mark = markIn(blocks, rangeMark(expected.id));
-    if (mark === 0 || query === null) {
-      feed(blocks, index);
+  /** Passes committed entries to the log, and holds the state at the expected mark. */
+  committed(blocks: readonly EntryBlock[], index: number): void {
+    const { log } = this.#deps;
+    const query = this.#query;
+    const expected = this.#expected;
+    const mark = query !== null && expected !== null ? markIn(blocks, expected.id) : 0;
+    if (mark === 0 || query === null || expected === null) {
+      log.groupCommitted(blocks, index);
       return;
     }
     const [before, later] = splitAt(blocks, mark);
-    feed(before, mark);
+    log.groupCommitted(before, mark);
     // With a full ring the state cannot stop at the mark.
-    if (this.#running !== null || this.#deps.log.committedIndex !== mark) {
+    if (this.#running !== null || log.committedIndex !== mark) {
       expected.digest.resolve(missed());
     } else this.#running = this.#hash(mark, query).then(expected.digest.resolve);
-    this.query = null;
-    if (later.length > 0) feed(later, index);
+    this.#query = null;
+    if (later.length > 0) log.groupCommitted(later, index);
   }
 
   /** Waits for a running task, whose handle keeps the state's folder open. */
   async close(): Promise<void> {
     this.#expected?.digest.resolve(missed());
-    this.query = null;
+    this.#query = null;
     this.#pass?.end();
     await this.#running;
   }

@@ -369,10 +369,6 @@ export class ReplicaNode {
     this.#stepGroup(group, { type: 'stateUsable', isUsable });
   }
 
-  stateHash(group: number, index: number, hash: bigint): void {
-    this.#step({ type: 'stateHash', group, index, hash });
-  }
-
   /** A comparison has found this replica's state wrong. If that recurs, the node fails. */
   stateDiverged(group: number, index: number): void {
     const { listener } = this.#hostedOf(group);
@@ -440,9 +436,8 @@ export class ReplicaNode {
   }
 
   #perform(effect: NodeEffect): void {
-    // `memberDiverged` needs no action: that member detects the divergence itself.
     if (effect.type === 'send') this.#outbox.add(effect.to, effect.envelopes);
-    else if (effect.type === 'group') this.#performOf(this.#hostedOf(effect.group), effect.effect);
+    else this.#performOf(this.#hostedOf(effect.group), effect.effect);
   }
 
   #performOf(hosted: HostedReplica, effect: NodeGroupEffect): void {

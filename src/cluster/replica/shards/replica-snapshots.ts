@@ -1,18 +1,8 @@
 /**
- * Snapshots of a replica's state. They let it truncate its log, and they show whether the members
- * of its group have the same state: no checksum covers a defect of the applier, or a record that
- * LevelDB lost.
- *
- *   leader         proposes a mark when a snapshot is due
- *   every member   takes a snapshot of the state at exactly the mark, and sends its hash
- *   a member that differs from a quorum rebuilds its state (state-hashes.ts, replica-host.ts)
- *
- * Copies are hashed as they are written, so a comparison costs an entry and a few messages. Linked
- * snapshots read no entry and need no mark: each member takes them by itself, and their states are
- * compared range by range (range-digests.ts).
+ * Snapshots of a replica's state, which let it truncate its log. Each member of a group takes them
+ * on its own schedule.
  */
 
-import { type EntryBlock, markIn, splitAt, stateMark } from '../../../protocols/consensus/index.js';
 import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
 import {
   type Backend,
@@ -27,7 +17,6 @@ import {
 } from '../../../store/core/index.js';
 import type { LaggingMembers } from './lagging-members.js';
 import type { NodeMemory, SnapshotTaker } from './node-memory.js';
-import { PausedState } from './paused-state.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
 
@@ -52,21 +41,13 @@ export interface ReplicaSnapshotsDeps {
   readonly stateFailed: (error: ThemisError) => void;
 }
 
-/** A follower waits one more snapshot interval for the leader's mark. */
-const followerIntervals = 2;
-
 /**
- * Invariants: the state is paused at a mark for at most `pauseMsMax`; the journal is truncated only
- * up to a committed entry that is durable in a snapshot or the state.
+ * Invariant: the journal is truncated only up to a committed entry that is durable in a snapshot or
+ * the state.
  */
 export class ReplicaSnapshots implements SnapshotTaker {
   readonly checkpoint: Checkpoint;
   readonly #deps: ReplicaSnapshotsDeps;
-  /** Set while the state is paused at a mark, until its snapshot has begun. */
-  #paused: PausedState | null = null;
-  /** Index of the newest mark that was proposed here. */
-  #markIndex = 0;
-  #isMarking = false;
   /** Bytes of log when the next snapshot was first due. */
   #waitsFromBytes: number | null = null;
   /** False once the folder has turned out to have no hard links. */
@@ -107,25 +88,11 @@ export class ReplicaSnapshots implements SnapshotTaker {
   }
 
   get isBusy(): boolean {
-    const { log } = this.#deps;
-    const isMarked = log.ballot !== 0 && this.#markIndex > log.committedIndex;
-    return this.checkpoint.isRunning || isMarked;
+    return this.checkpoint.isRunning;
   }
 
   retry(): void {
     this.checkpoint.committed();
-  }
-
-  /** Passes committed entries to the log, and holds the state at a mark. */
-  committed(blocks: readonly EntryBlock[], index: number): void {
-    const [{ log }, mark] = [this.#deps, markIn(blocks)];
-    if (mark === 0) log.groupCommitted(blocks, index);
-    else {
-      const [before, later] = splitAt(blocks, mark);
-      log.groupCommitted(before, mark);
-      this.#reached(mark);
-      if (later.length > 0) log.groupCommitted(later, index);
-    }
   }
 
   /** Begins a linked snapshot, so that the journal can be truncated. */
@@ -163,30 +130,15 @@ export class ReplicaSnapshots implements SnapshotTaker {
   /** Aborts a running copy, whose handle keeps the state's folder open. */
   close(): void {
     this.#deps.memory.snapshotTurns.leave(this);
-    this.#paused?.release();
     Atomics.store(this.checkpoint.stop, 0, 1);
   }
 
-  get #isLinked(): boolean {
-    return this.checkpoint.newest?.kind === 'links';
-  }
-
   #due(): void {
-    const { log, memory } = this.#deps;
-    if (this.#isLinked) this.checkpoint.begin();
-    else if (log.ballot !== 0) this.#markSoon();
-    else if (this.checkpoint.isDue(followerIntervals) && this.#hasTurn()) {
+    if (this.checkpoint.newest?.kind === 'links') this.checkpoint.begin();
+    else if (this.#hasTurn()) {
       this.checkpoint.begin();
-      memory.snapshotTurns.began(this);
+      this.#deps.memory.snapshotTurns.began(this);
     }
-  }
-
-  #markSoon(): void {
-    const { log, backend } = this.#deps;
-    if (log.ballot === 0 || this.#isMarking || this.#markIndex >= log.committedIndex) return;
-    this.#isMarking = true;
-    // Wait for the end of the tick: a replica accepts no proposal within a step of consensus.
-    backend.endOfTurn(() => this.#mark());
   }
 
   /**
@@ -200,55 +152,21 @@ export class ReplicaSnapshots implements SnapshotTaker {
     return isOverdue || memory.snapshotTurns.isFreeFor(this);
   }
 
-  #mark(): void {
-    const { node, group, log, memory } = this.#deps;
-    this.#isMarking = false;
-    if (!node.isRunning || this.#isLinked || !this.checkpoint.isDue() || !this.#hasTurn()) return;
-    log.flush();
-    // After the flush, the replica may accept no more proposals.
-    if (log.ballot === 0) return;
-    this.#markIndex = node.propose(group, [stateMark]);
-    memory.snapshotTurns.began(this);
-  }
-
-  /** Called when the entries up to a mark, and no later ones, were passed to the log. */
-  #reached(mark: number): void {
-    const { log, state, backend } = this.#deps;
-    // With a full ring the state cannot stop at the mark; only the other members compare.
-    const canPause = log.committedIndex === mark && state.appliedIndex <= mark;
-    if (this.#isLinked) return;
-    // After an open, old marks are delivered again.
-    if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
-    if (canPause) this.#paused = new PausedState(state, backend.timers);
-    this.checkpoint.begin();
-  }
-
   async #write(order: Parameters<CheckpointOptions['write']>[0]): Promise<CheckpointResult> {
-    const { backend, setting, node, group, memory } = this.#deps;
-    const held = this.#paused?.isPaused === true ? this.#paused : null;
+    const { backend, setting, memory } = this.#deps;
     const wallMs = backend.clock.wallMs();
-    const argument = {
-      ...setting,
-      ...order,
-      statePath: stateDirectory(setting.directory),
-      wallMs,
-      ...(held && { begun: held.begun }),
-    };
+    const argument = { ...setting, ...order, statePath: stateDirectory(setting.directory), wallMs };
     if (order.kind !== 'links') {
       this.#waitsFromBytes = null;
       memory.snapshotTurns.began(this);
     }
     try {
       const written = await backend.compute('write-snapshot', argument);
-      if (written.kind === 'links') return written;
-      if (order.kind === 'links') this.#canLink = false;
-      if (node.isRunning) node.stateHash(group, written.index, written.stateHash);
+      if (order.kind === 'links' && written.kind === 'copy') this.#canLink = false;
       return written;
     } catch (error) {
       if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) this.#deps.stateFailed(error);
       throw error;
-    } finally {
-      held?.release();
     }
   }
 

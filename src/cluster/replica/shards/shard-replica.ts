@@ -393,15 +393,13 @@ export class ShardReplica implements StoreReplica {
   }
 
   committed(blocks: readonly EntryBlock[], index: number): void {
-    const { snapshots, digests } = this;
     const { backend, node } = this.#deps;
     // A follower serves no calls, but those of its leader wait for its log.
     if (!this.isServing && this.#hasSlots) {
       const entries = index + 1 - (blocks[0]?.firstIndex ?? index);
       backend.background.load.observe(node.fitness.lastWaitMs, entries);
     }
-    if (digests.query === null) snapshots.committed(blocks, index);
-    else digests.committed(blocks, index, (...part) => snapshots.committed(...part));
+    this.digests.committed(blocks, index);
   }
 
   /** False for the metadata shard, and for the new shard of a split while it is being filled. */

@@ -177,7 +177,8 @@ export function takeSnapshot(order: SnapshotOrder, deps: StateReadDeps): Promise
       const linked = await writeLinkedSnapshot(linking);
       if (linked !== null) return { kind: 'links', ...linked };
     }
-    return { kind: 'copy', ...(await writeStateSnapshot({ ...order, ...deps, store, ...hooks })) };
+    const { check } = hooks;
+    return { kind: 'copy', ...(await writeStateSnapshot({ ...order, ...deps, store, check })) };
   });
 }
 

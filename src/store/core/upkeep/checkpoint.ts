@@ -188,7 +188,7 @@ export class Checkpoint {
    * compactions have outdated it. After a `shed`, also when the space has doubled since the last
    * try; after a failure, also when a pause has passed and the disk has space.
    */
-  isDue(intervals = 1): boolean {
+  isDue(): boolean {
     if (this.#running !== null) return false;
     if (this.#isUnprotected && this.#spaceLeft > 2 * this.#triedAtSpace) return true;
     if (this.#retry !== null && this.#nowMs >= this.#retry.dueMs && this.#spaceLeft > 0)
@@ -196,8 +196,8 @@ export class Checkpoint {
     if (this.#isOutdated) return true;
     const interval = this.#interval();
     const paddedMax = Math.max(limits.snapshotIntervalBytesMax, interval);
-    if (this.#commits * limits.blockBytes >= intervals * paddedMax) return true;
-    return this.#options.logBytes() - this.#takenAtBytes >= intervals * interval;
+    if (this.#commits * limits.blockBytes >= paddedMax) return true;
+    return this.#options.logBytes() - this.#takenAtBytes >= interval;
   }
 
   /** Called after each commit. */

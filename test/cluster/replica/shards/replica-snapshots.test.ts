@@ -34,20 +34,10 @@ async function growUntil(
   }
 }
 
-test('members take their snapshots at one index, and find their states equal', async () => {
+test('members whose log has grown are compared, and found equal', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ snapshotLogBytes }));
-  const hashes = new Map<number, bigint[]>();
-  for (const { node } of store.cluster.hostsOf(1)) {
-    const send = node.stateHash.bind(node);
-    node.stateHash = (group, index, hash) => {
-      if (group === 1) hashes.set(index, [...(hashes.get(index) ?? []), hash]);
-      send(group, index, hash);
-    };
-  }
-  const compared = () => [...hashes.values()].filter(({ length }) => length === 3);
   const fill = () => store.put(bytes('filler'), Buffer.alloc(4 * KiB));
-  await growUntil(fill, () => compared().length === 3);
-  assert.ok(compared().every((three) => new Set(three).size === 1));
+  await growUntil(fill, async () => /result="equal"\} [3-9]/.test(await store.metrics()));
   assert.equal(store.health().findings, []);
   await store.close();
 });
@@ -80,7 +70,8 @@ test('a node whose state differs however often it is rebuilt takes part no more'
   // It may have led the metadata.
   await store.cluster.whenServed(0);
   const { findings } = store.health();
-  assert.is(findings.length, 1, findings.join('\n'));
+  const advice = 'themis shard compare 1 names the keys.';
+  assert.equal(findings.slice(1), [`Shard 1: reads may be wrong on node 2; ${advice}`]);
   assert.match(findings[0] ?? '', /^Node 2 does not run: .* It was rebuilt 3 times before\./);
   assert.is(String(await store.get(bytes('lost'))), 'here');
   await store.close();
