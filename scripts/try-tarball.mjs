@@ -74,7 +74,7 @@ function install() {
   return JSON.parse(readFileSync(join(project, installed, 'package.json'), 'utf8')).version;
 }
 
-/** A forced `addon` is refused where none loads, and an addon without LevelDB has a caveat. */
+/** A forced `addon` is refused where none loads. */
 function requireAddon() {
   return runProgram(
     'addon.mjs',

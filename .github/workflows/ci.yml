@@ -57,7 +57,7 @@ jobs:
           if-no-files-found: error
           retention-days: 7
 
-  # The tests run on the packed addon: Visual C++ would build one without LevelDB.
+  # The tests run on the packed addon: Visual C++ cannot build it.
   test:
     needs: pack
     strategy:

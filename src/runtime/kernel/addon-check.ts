@@ -1,4 +1,4 @@
-/** Before a store opens: refuses a broken addon, and warns if there is none, or it lacks LevelDB. */
+/** Before a store opens: refuses a broken addon, and warns if there is none. */
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { warnOnce } from '../base/index.js';
 import { findStoreAddon } from './find-addon.js';
@@ -20,12 +20,10 @@ export function checkAddon(force: string | undefined): void {
   if (force !== undefined && needsNoAddon(force)) return;
   const { addon, obstacles } = findStoreAddon();
   if (Atomics.exchange(checked, 0, 1) === 1) return;
-  if (addon?.level !== undefined) return;
-  // Without any addon, a forced tier of it fails the open, and that error has the advice.
-  if (addon === null && force !== undefined) return;
-  const lack = addon === null ? 'without its addon' : 'with an addon that lacks LevelDB';
+  // A forced tier of a missing addon fails the open, and that error has the advice.
+  if (addon !== null || force !== undefined) return;
   const message =
-    `Themis runs ${lack}, so it is slower and detects less disk damage. To get the whole ` +
+    'Themis runs without its addon, so it is slower and detects less disk damage. To get the ' +
     `addon, ${howToBuild()}. To run without it on purpose, set the option kernel: 'portable'.`;
-  warnOnce(code, message, addon === null ? obstacles.join('; ') : undefined);
+  warnOnce(code, message, obstacles.join('; '));
 }

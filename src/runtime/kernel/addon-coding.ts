@@ -27,7 +27,9 @@ function prepare(
 }
 
 /** All coders of an addon, best first. They share the registrations of slabs. */
-export function addonCoding(addon: Addon): readonly CodingKernel[] {
+export function addonCoding(
+  addon: Pick<Addon, 'coders' | 'slabOpen' | 'slabClose'>,
+): readonly CodingKernel[] {
   const numbers = new WeakMap<Slab, number>();
   const register = (slab: Slab): number => {
     const number = guarded(addon.slabOpen)(slab.bytes);

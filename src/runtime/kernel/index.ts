@@ -32,7 +32,6 @@ export {
 export type { Kernel } from './kernel.js';
 export { type LoadedKernel, loadKernel } from './load.js';
 export {
-  lacksLevelDb,
   loadDiscard,
   loadFileLock,
   loadFileSystem,

@@ -16,7 +16,7 @@ export interface Kernel {
    * (offset, length); results[i] receives the CRC of range i.
    */
   crc32cRanges(bytes: Uint8Array, ranges: Uint32Array, count: number, results: Uint32Array): void;
-  /** Only in the kernels of an addon with LevelDB. */
+  /** Only in the kernels of the addon. */
   readonly snappy?: SnappyCalls | undefined;
 }
 

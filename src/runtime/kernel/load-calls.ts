@@ -16,16 +16,6 @@ export function loadLevelCalls(force: string | undefined): LevelCalls | null {
   return findStoreAddon().addon?.level ?? null;
 }
 
-let hasLevelCalls: boolean | undefined;
-
-/** Whether the kernel of this name is that of an addon that was built without LevelDB. */
-export function lacksLevelDb(kernel: string): boolean {
-  if (!kernel.startsWith('addon/')) return false;
-  // Every health report asks, and looking for the addon reads the disk.
-  hasLevelCalls ??= loadLevelCalls(kernel) !== null;
-  return !hasLevelCalls;
-}
-
 export function loadFileLock(force: string | undefined): FileLockCall | null {
   return addonFor(force)?.fileLock ?? null;
 }

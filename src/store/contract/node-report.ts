@@ -9,8 +9,6 @@ import type { AuditProgress, ReplicaStatus } from './status.js';
 
 export interface NodeReport {
   readonly kernel: string;
-  /** Its addon was built without LevelDB. */
-  readonly lacksLevelDb?: boolean;
   /** One sentence for each problem. */
   readonly findings: readonly string[];
   /** `findings` as data. */

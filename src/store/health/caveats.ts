@@ -1,14 +1,7 @@
 /** Guarantees that are weaker on this installation. They are no faults: the verdict ignores them. */
 
 /** `kernel`: the name of the kernel in use; `subject`: "This store", or "Node 2". */
-export function caveatsOf(kernel: string, subject: string, lacksLevelDb: boolean): string[] {
-  if (lacksLevelDb) {
-    return [
-      `${subject} runs with an addon that was built without LevelDB, so its tables have no ` +
-        'parity, and their blocks are verified at open but not at each read. Build the addon ' +
-        'again with classic-level installed; see docs/INSTALL.md.',
-    ];
-  }
+export function caveatsOf(kernel: string, subject: string): string[] {
   // A node that has not opened its folder reports no kernel.
   if (kernel === '' || kernel.startsWith('addon/')) return [];
   return [

@@ -162,9 +162,7 @@ function clusterCaveats(cluster: ClusterReport): string[] {
   const { embedded, nodes } = cluster;
   const own =
     embedded?.caveats ??
-    nodes.flatMap(({ node, report }) =>
-      caveatsOf(report?.kernel ?? '', `Node ${node}`, report?.lacksLevelDb === true),
-    );
+    nodes.flatMap(({ node, report }) => caveatsOf(report?.kernel ?? '', `Node ${node}`));
   const isExposed = parityOf(cluster) === 0 && nodes.length > 1;
   return [
     ...own,

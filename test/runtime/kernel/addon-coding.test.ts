@@ -8,7 +8,7 @@ import { addonCoding } from '../../../src/runtime/kernel/addon-coding.js';
 import { Coder, Slab } from '../../../src/runtime/kernel/index.js';
 
 interface Recorded {
-  readonly addon: Addon;
+  readonly addon: Pick<Addon, 'coders' | 'slabOpen' | 'slabClose'>;
   readonly calls: unknown[][];
 }
 
@@ -30,11 +30,8 @@ function recorded(failure?: Error): Recorded {
     verify: record('verify', 3),
     multiplyChecksums: record('multiplyChecksums', 0),
   });
-  const addon: Addon = {
-    kernels: [],
-    refused: [],
+  const addon = {
     coders: [coderOf('a', 7), coderOf('b', 8)],
-    refusedCoders: [],
     slabOpen: record('slabOpen', 5),
     slabClose: record('slabClose', 0),
   };

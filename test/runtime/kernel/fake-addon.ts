@@ -85,6 +85,8 @@ export function fakeAddon(
      exports.refused = [{ name: 'future', missing: 'AVX9' }];
      exports.coders = [${entries(coders, 'coder', 'wrongCoder')}];
      exports.refusedCoders = [{ name: 'future', missing: 'GFNI9' }];
+     exports.level = {};
+     exports.snappy = {};
      exports.slabOpen = (bytes) => slabs.push(bytes) - 1;
      exports.slabClose = () => {};`,
   );

@@ -5,7 +5,6 @@ import type { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { harmless } from '../../../runtime/base/index.js';
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
-import { lacksLevelDb } from '../../../runtime/kernel/index.js';
 import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.js';
 import type { Scrape } from '../../../runtime/telemetry/index.js';
 import type {
@@ -184,7 +183,7 @@ export class ClusterStore extends RoutedStore {
     const notes = [...this.#deps.findings, ...this.archive.findings];
     const { name } = backend.kernel.kernel;
     const caveats = [
-      ...caveatsOf(name, 'This store', lacksLevelDb(name)),
+      ...caveatsOf(name, 'This store'),
       ...tooWideFor(cluster.nodes.length, options),
     ];
     const nodes = cluster.reports();

@@ -11,7 +11,6 @@ import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { countRepairs, type EventQuery } from '../../../runtime/events/index.js';
 import { packageVersion, whyNoThreads, within } from '../../../runtime/io/index.js';
-import { lacksLevelDb } from '../../../runtime/kernel/index.js';
 import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.js';
 import { familyOf, type MetricFamily, MetricsArena } from '../../../runtime/telemetry/index.js';
 import { type RepairCounts, repairCountsOf } from '../../../storage/blob/index.js';
@@ -282,7 +281,6 @@ export class NodeObserver {
     const problems = isStarting ? [asFinding(starting)] : this.#problems(archive?.problem);
     return {
       kernel: engine?.kernel.name ?? '',
-      lacksLevelDb: lacksLevelDb(engine?.kernel.name ?? ''),
       version: packageVersion(),
       phase,
       drainingSinceMs: this.#drainingSinceMs,

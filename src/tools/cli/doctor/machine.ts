@@ -5,7 +5,6 @@ import { memoryBytes } from '../../../runtime/config/index.js';
 import {
   howToBuild,
   isAddonBroken,
-  lacksLevelDb,
   loadCodingKernel,
   loadKernel,
 } from '../../../runtime/kernel/index.js';
@@ -37,13 +36,6 @@ function kernelFinding(force: string | null): Finding {
       'kernel',
       reason,
       'no store opens; install Themis again, or give --kernel portable',
-    );
-  }
-  if (lacksLevelDb(kernel.name)) {
-    return warn(
-      'kernel',
-      `${kernel.name}, of an addon that was built without LevelDB`,
-      `tables have no parity, and reads do not verify their blocks; with classic-level installed, ${howToBuild()}`,
     );
   }
   if (kernel.name.startsWith('addon/')) return good('kernel', reason);
