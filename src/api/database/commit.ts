@@ -7,7 +7,7 @@
 import { checkHolders, type Fence } from '../../protocols/leases/index.js';
 import { compareKeys, must } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { kinds, unmeasured } from '../../runtime/slo/index.js';
+import { kinds } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
   type CommandOutcome,
@@ -88,7 +88,7 @@ export class CommitCall {
   }
 
   #send(store: PublicStore, { plan, parts }: CommitPlan): Promise<CommandOutcome> {
-    const { commands, arbitration, expiryClock, calls = unmeasured } = store;
+    const { commands, arbitration, expiryClock, calls } = store;
     const beganMs = calls.begin(kinds.transaction);
     const decided = abortable(this.options.signal, (sending) => {
       const run = () => commands.run({ plan, sending: unlessNoSignal(sending) });

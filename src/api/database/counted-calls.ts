@@ -1,16 +1,16 @@
 /** Counts the calls that Themis adds to those of abstract-level. */
 
 import { Deferred } from '../../runtime/base/index.js';
-import { kinds, unmeasured } from '../../runtime/slo/index.js';
+import { kinds } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 
-export function timedRead<T>({ calls = unmeasured }: PublicStore, read: () => Promise<T>) {
+export function timedRead<T>({ calls }: PublicStore, read: () => Promise<T>) {
   return calls.end(kinds.read, calls.begin(kinds.read), read());
 }
 
 /** Counts a streamed read and its failure. It is not timed, because its reader sets the pace. */
 export async function* streamedRead(
-  { calls = unmeasured }: PublicStore,
+  { calls }: PublicStore,
   chunks: AsyncGenerator<Buffer, void, undefined>,
 ): AsyncGenerator<Buffer, void, undefined> {
   const { promise: failure, reject: fail } = new Deferred<never>();

@@ -2,7 +2,7 @@
 import { brokenFence, checkHolders, type Fence } from '../../protocols/leases/index.js';
 import { assert, isThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { kinds, unmeasured } from '../../runtime/slo/index.js';
+import { kinds } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { CommandOutcome, CommandPlan, Step } from '../../store/writes/index.js';
 import {
@@ -107,7 +107,7 @@ class PlannedWrite<T> {
   };
 
   #timed(decided: Promise<CommandOutcome>): Promise<CommandOutcome> {
-    const { calls = unmeasured } = this.#store;
+    const { calls } = this.#store;
     return calls.end(kinds.transaction, calls.begin(kinds.transaction), decided);
   }
 }

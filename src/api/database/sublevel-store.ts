@@ -48,12 +48,9 @@ export function wholeStore(store: PublicStore): PublicStore {
 export function sublevelStore(store: PublicStore, sublevel: string): PublicStore {
   const keys = new SublevelKeys(sublevel);
   const { stored } = keys;
-  const { space } = store;
+  const { space, router } = store;
   const getString = store.getString?.bind(store);
   const getEntry = store.getEntry?.bind(store);
-  const getEach = store.getEach?.bind(store);
-  const query = store.query?.bind(store);
-  const shardOf = store.shardOf?.bind(store);
   const own = view<PublicStore>({
     order: orderIn(keys, store.order),
     put: (key, value, hooks) => store.put(keys.written(key), value, hooks),
@@ -67,7 +64,6 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
     getString: getString && ((key) => getString(stored(key))),
     getEntry: getEntry && ((key) => getEntry(stored(key))),
     getMany: (all, snapshot) => store.getMany(all.map(stored), snapshot),
-    getEach: getEach && ((all) => getEach(all.map(stored))),
     getStream: (key, range, snapshot) =>
       namingOwnKey(key, store.getStream(stored(key), range, snapshot)),
     has: (key, snapshot) => store.has(stored(key), snapshot),
@@ -77,8 +73,13 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
       range.gte !== undefined && isLeaseKey(range.gte)
         ? keys.leaseCursor(store.iterate(range, snapshot))
         : keys.cursor(store.iterate(keys.range(range), snapshot)),
-    query: query && ((given, visitor) => query(keys.query(given), keys.visitor(visitor))),
-    shardOf: shardOf && ((key) => shardOf(stored(key))),
+    query: (given, visitor) => store.query(keys.query(given), keys.visitor(visitor)),
+    router: router && {
+      shardOf: (key) => router.shardOf(stored(key)),
+      getEach: (all) => router.getEach(all.map(stored)),
+      writeFloor: (...floor) => router.writeFloor(...floor),
+      drain: () => router.drain(),
+    },
     watches: watchesIn(keys, store.watches),
     blobs: blobsIn(keys, store.blobs),
     space: {
@@ -91,12 +92,8 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
     ...keyless(store),
 
     // Backups, restores and archives use the whole store.
-    acquireForBackup: undefined,
-    acquireForArchive: undefined,
     servedLeaders: undefined,
-    writeFloor: undefined,
-    dropHistory: undefined,
-    directTables: undefined,
+    files: undefined,
     compareReplicas: undefined,
     changes: () => Promise.reject(invalid('The log belongs to the whole store; omit sublevel.')),
   });
@@ -108,7 +105,7 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
 function keyless(store: PublicStore) {
   return {
     whole: (reference) => store.whole(reference),
-    acquireSnapshot: () => store.acquireSnapshot(),
+    acquireSnapshot: (use) => store.acquireSnapshot(use),
     releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
     takeSnapshot: () => store.takeSnapshot(),
     erase: () => store.erase(),
@@ -125,7 +122,6 @@ function keyless(store: PublicStore) {
     calls: store.calls,
     background: store.background,
     bounded: store.bounded?.bind(store),
-    drain: store.drain?.bind(store),
     close: () => store.close(),
   } satisfies { [Name in keyof PublicStore]?: PublicStore[Name] | undefined };
 }

@@ -2,7 +2,7 @@
 
 import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
+import { type CallTimer, kinds } from '../../runtime/slo/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import {
   BlobReference,
@@ -98,7 +98,7 @@ export class CursorReader {
     this.#prefixBytes = scan.prefixBytes;
     this.#cursor = new PinnedCursor(scan.cursor, store.pins, { kind, sinceMs });
     this.#store = store;
-    this.#calls = store.calls ?? unmeasured;
+    this.#calls = store.calls;
     const { keys, values } = entryFormOf(options);
     const hasKeys = name === 'iterator' ? options.keys : name === 'keys';
     const hasValues = name === 'iterator' ? options.values : name === 'values';

@@ -4,7 +4,7 @@
  */
 
 import { ScratchBytes, utf8Bytes } from '../../runtime/base/index.js';
-import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
+import { type CallTimer, kinds } from '../../runtime/slo/index.js';
 import type { EncodedValue, PublicStore } from '../../store/contract/index.js';
 import { inheritedScope } from './callback-scopes.js';
 import { callerScope } from './calls-beside-tx.js';
@@ -22,7 +22,7 @@ export class StringGets {
   /** `decoder` takes strings. */
   constructor(store: PublicStore, decoder: Decoder) {
     this.#store = store;
-    this.#calls = store.calls ?? unmeasured;
+    this.#calls = store.calls;
     this.#decoder = decoder;
   }
 

@@ -49,16 +49,11 @@ export class RoutedCuts {
     return form === 'node' && !isOneShard ? this.#shared() : this.#retried(range, null);
   }
 
-  /** Returns the number of the snapshot. */
-  acquire(): number {
-    const cut = this.take(null);
-    this.#snapshots.set(++this.#lastSnapshot, this.mover?.adopt(cut, null) ?? cut);
-    return this.#lastSnapshot;
-  }
-
-  /** See PublicStore. */
-  acquireForArchive(): number {
-    this.#snapshots.set(++this.#lastSnapshot, this.#unordered(null));
+  /** Returns the number of the snapshot. For that of an archive, see SnapshotUse. */
+  acquire(isForArchive: boolean): number {
+    const cut = isForArchive ? this.#unordered(null) : this.take(null);
+    const movable = isForArchive ? undefined : this.mover?.adopt(cut, null);
+    this.#snapshots.set(++this.#lastSnapshot, movable ?? cut);
     return this.#lastSnapshot;
   }
 

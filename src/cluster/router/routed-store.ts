@@ -41,6 +41,8 @@ import type {
   NodeCoordinator,
   RemoteClock,
   ServedLeaders,
+  SnapshotUse,
+  StoreRouter,
   StoreSpace,
   ValueStat,
 } from '../../store/contract/index.js';
@@ -115,6 +117,7 @@ export interface RoutedStoreDeps extends RouteDeps {
  * of one tick use the same slot map; every write of a caller passes through `order`.
  */
 export class RoutedStore implements DataStore {
+  readonly router: StoreRouter = this;
   readonly order: OrderedWrites;
   readonly #deps: RoutedStoreDeps;
   readonly #routes = new Map<number, Route>();
@@ -386,12 +389,8 @@ export class RoutedStore implements DataStore {
   }
 
   /** Returns a number that stands for one version of each shard. */
-  acquireSnapshot(): number {
-    return this.#cuts.acquire();
-  }
-
-  acquireForArchive(): number {
-    return this.#cuts.acquireForArchive();
+  acquireSnapshot(use?: SnapshotUse): number {
+    return this.#cuts.acquire(use === 'archive');
   }
 
   releaseSnapshot(snapshot: number): void {

@@ -1,6 +1,6 @@
 /** Counts the calls that a store serves over connections towards its objectives. */
 
-import { type KindNumber, kinds, unmeasured, untimed } from '../../runtime/slo/index.js';
+import { type KindNumber, kinds, untimed } from '../../runtime/slo/index.js';
 import { isReserved, isUserRead, isUserScan, readThrough } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { WriteOperation } from '../../store/writes/index.js';
@@ -30,7 +30,7 @@ export type ServedStore = Pick<
 >;
 
 export function countedStore(store: PublicStore): ServedStore {
-  const { calls = unmeasured, space, blobs } = store;
+  const { calls, space, blobs } = store;
   const timed = <T>(kind: KindNumber, call: () => Promise<T>, keys?: readonly Uint8Array[]) => {
     return calls.end(kind, calls.begin(kind), call(), keys);
   };
@@ -55,7 +55,7 @@ export function countedStore(store: PublicStore): ServedStore {
     },
     query: (query, visitor) => {
       const beganMs = calls.begin(kinds.scan);
-      const answered = store.query?.(query, visitor) ?? false;
+      const answered = store.query(query, visitor);
       return answered && calls.end(kinds.scan, beganMs, Promise.resolve(answered));
     },
     put: (key, value) => timed(kinds.write, () => store.put(key, value), [key]),

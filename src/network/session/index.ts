@@ -38,4 +38,3 @@ export { noGuard, type SessionGuard } from './session-guard.js';
 export { SharedLink } from './shared-link.js';
 export { DirectLink } from './store-link.js';
 export type { SharedOwner, Sharing } from './store-questions.js';
-export { unfinishedOf } from './unfinished-of.js';

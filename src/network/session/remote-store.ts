@@ -25,7 +25,7 @@ import {
   runTimers,
   within,
 } from '../../runtime/io/index.js';
-import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
+import { type Measurements, type SloQuestion, unmeasured } from '../../runtime/slo/index.js';
 import type { ByteRange, RepairJob } from '../../storage/blob/index.js';
 import {
   type BlobReference,
@@ -42,6 +42,7 @@ import type {
   ReadPoint,
   RepairRequest,
   ShardComparison,
+  SnapshotUse,
   StoreSpace,
   StoreStatus,
   ValueStat,
@@ -114,6 +115,7 @@ export class RemoteStore implements PublicStore {
     secondsMax: 0,
   });
   readonly watches: StoreWatches;
+  readonly calls = unmeasured;
   readonly getSync = noSyncReads;
   readonly space: StoreSpace = {
     approximateSize: (from, to) => this.#link.ask(({ space }) => space.approximateSize(from, to)),
@@ -285,16 +287,8 @@ export class RemoteStore implements PublicStore {
     return this.#joins.run(query.join, visitor, () => this.#link.read(query, join));
   }
 
-  acquireSnapshot(): number {
-    return this.#hold(false);
-  }
-
-  acquireForBackup(): number {
-    return this.#hold(true);
-  }
-
-  #hold(isBackup: boolean): number {
-    const taken = this.#link.read({}, (connection) => connection.hold(isBackup));
+  acquireSnapshot(use?: SnapshotUse): number {
+    const taken = this.#link.read({}, (connection) => connection.hold(use === 'backup'));
     const snapshot: RemoteReadSnapshot = { taken, held: null };
     taken.then((held) => {
       snapshot.held = held;

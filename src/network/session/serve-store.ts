@@ -160,7 +160,7 @@ function storeHandlers(store: ServedStore, calls: ServedCalls): Handlers {
       has: (at, key) => calls.readAt(at, () => store.has(key, versionAt(at))),
       join: async (query) => {
         const copies = new JoinedCopies();
-        return (await store.query?.(query, copies)) ? copies.entries : null;
+        return (await store.query(query, copies)) ? copies.entries : null;
       },
       repair: (number, request) => {
         const progress = resources.add(number, new RepairProgressFeed());

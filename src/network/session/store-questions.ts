@@ -8,7 +8,7 @@ import { type FramePort, packageVersion } from '../../runtime/io/index.js';
 import { checkedQuestion, type SloQuestion } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { greetCaller, restCaller } from './command-callers.js';
-import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
+import { answerUnfinished } from './unfinished-of.js';
 
 export interface Greeting {
   /** The package version. */
@@ -122,7 +122,7 @@ export const questions = {
     return null;
   },
   unfinished: answerUnfinished,
-  resolveTransaction: (store, { id }: { id: string }) => unfinishedOf(store).resolve(id),
+  resolveTransaction: (store, { id }: { id: string }) => store.unfinished.resolve(id),
 } satisfies Record<string, QuestionHandler>;
 
 export type QuestionName = keyof typeof questions;

@@ -1,20 +1,13 @@
-/** `db.transactions`: on a store with one shard nothing is ever left unfinished. */
+/** `db.transactions` over a connection: both ends. */
 
 import {
   listingOf,
   type TransactionListing,
   type TransactionListOptions,
   type UnfinishedTransactions,
-  unfinishedOver,
 } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-
-const nothing = unfinishedOver(async () => new Map());
-
-export function unfinishedOf({ unfinished = nothing }: PublicStore): UnfinishedTransactions {
-  return unfinished;
-}
 
 /** The unfinished transactions of a store that another process has open. */
 export function remoteUnfinished(
@@ -38,7 +31,7 @@ export function remoteUnfinished(
 }
 
 export async function answerUnfinished(store: PublicStore, { allowEmpty }: TransactionListOptions) {
-  const transactions = await unfinishedOf(store).list({ allowEmpty });
+  const transactions = await store.unfinished.list({ allowEmpty });
   return { transactions, missingShards: transactions.missingShards };
 }
 

@@ -270,7 +270,7 @@ export class HeldSource {
 
   constructor(store: CopiedStore) {
     this.#store = store;
-    this.version = store.acquireForBackup?.() ?? store.acquireSnapshot();
+    this.version = store.acquireSnapshot('backup');
     this.#pin = store.pins.grant({ kind: 'backup' }, async () => undefined);
   }
 

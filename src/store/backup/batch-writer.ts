@@ -21,7 +21,7 @@ export type WriteBatch = (operations: readonly TransactionOperation[]) => Promis
 
 /** Invariant: no batch starts after one has failed. */
 export class BatchWriter {
-  readonly #target: Pick<PublicStore, 'shardOf'>;
+  readonly #target: Pick<PublicStore, 'router'>;
   readonly #writeBatch: WriteBatch;
   readonly #open = new Map<number, OpenBatch>();
   readonly #answered = new Waiters();
@@ -29,7 +29,7 @@ export class BatchWriter {
   #bytes = 0;
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(target: Pick<PublicStore, 'shardOf'>, writeBatch: WriteBatch) {
+  constructor(target: Pick<PublicStore, 'router'>, writeBatch: WriteBatch) {
     this.#target = target;
     this.#writeBatch = writeBatch;
   }
@@ -40,7 +40,7 @@ export class BatchWriter {
 
   /** Returns a promise if the caller must wait for capacity; it rejects once a batch has failed. */
   add(operation: TransactionOperation): Promise<void> | null {
-    const shard = this.#target.shardOf?.(operation.key) ?? 0;
+    const shard = this.#target.router?.shardOf(operation.key) ?? 0;
     let batch = this.#open.get(shard);
     if (batch === undefined) {
       batch = { operations: [], bytes: 0 };

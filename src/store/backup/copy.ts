@@ -103,7 +103,7 @@ export class Copy {
       const counts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
       const writeBatch: WriteBatch = (operations) => target.write(operations);
       const requireSpace = () => this.#requireSpace();
-      const tables = await target.directTables?.();
+      const tables = await target.files?.directTables();
       const { replicas, inlineBytesMax = limits.inlineBytesMax } = this.#target.options;
       let removedBytes = 0;
       const beforeRemoval = (entry: BackupEntry, how: Removal): Promise<void> | null => {
@@ -130,7 +130,7 @@ export class Copy {
       if (plan.isBackup) await writeBatch([omissions.write]);
       // An interrupted call may have written tables, too.
       const mayLogLackEntries = tables !== undefined || own.record !== undefined;
-      if (plan.isBackup || mayLogLackEntries) await target.dropHistory?.();
+      if (plan.isBackup || mayLogLackEntries) await target.files?.dropHistory();
       return { counts, removedBytes, floor, copied };
     });
   }

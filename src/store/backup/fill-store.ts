@@ -145,7 +145,7 @@ class Fill {
   async #succeedSource(): Promise<void> {
     const { source, store, clock } = this.#deps;
     const record = await store.get(versionFloorKey);
-    const target = { record, splits: store.shardOf !== undefined };
+    const target = { record, splits: store.router !== undefined };
     const original = await source.floorRecord();
     await this.#claim.writeFloor(floorAbove(original, target, clock.wallMs()));
     await this.#claim.write([lineageWrite(await source.lineage())]);

@@ -213,7 +213,7 @@ export async function readBack(
   digest: EntryDigest,
   onRead: (size: PageSize) => Promise<void>,
 ): Promise<void> {
-  const tables = await target.directTables?.();
+  const tables = await target.files?.directTables();
   const iterate = (range: KeyRange) => dataOf(target.iterate(range));
   const listeners: CheckListeners = {
     onChecked: (checked) => {

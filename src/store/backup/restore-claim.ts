@@ -162,12 +162,12 @@ export class RestoreClaim {
   /** The numbers of the gates that shards lack: at first all, later some in each half of a split. */
   #missingGates(fences: readonly number[]): number[] {
     const { store } = this.#deps;
-    if (store.shardOf === undefined) return [];
+    if (store.router === undefined) return [];
     const counts = new Map(store.watches.logs?.shardsOf({}).map((shard) => [shard, 0]));
     const stored = new Set(fences);
     const missing: number[] = [];
     for (let gate = -1; counts.size > 0; gate--) {
-      const shard = store.shardOf(restoreFenceKey(gate));
+      const shard = store.router.shardOf(restoreFenceKey(gate));
       const count = counts.get(shard);
       if (count === undefined) continue;
       if (count + 1 < gatesPerShard) counts.set(shard, count + 1);

@@ -26,7 +26,7 @@ import {
   userRange,
   versionFloorKey,
 } from '../../storage/state/index.js';
-import type { DataStore, PublicStore, StoreStatus } from '../contract/index.js';
+import type { DataStore, PublicStore, StoreFiles, StoreStatus } from '../contract/index.js';
 import { AroundLost } from '../scans/index.js';
 import { soleShard } from '../watch/index.js';
 import { checkEntries } from './checked-entries.js';
@@ -53,7 +53,7 @@ export interface RestoreSource {
   iterate(range: KeyRange): StoreCursor;
   readLarge(reference: BlobReference): AsyncIterable<Buffer>;
   /** Present where the tables of one store have exactly the entries of `iterate`. */
-  readonly directTables?: PublicStore['directTables'];
+  readonly directTables?: StoreFiles['directTables'] | undefined;
   /** Throws THEMIS_BLOB_LOST, naming the keys, if the source lacks large values in the range. */
   requireWhole?(range: KeyRange): Promise<void>;
   /** The record under `versionFloorKey`. */
@@ -70,11 +70,10 @@ export type CopiedStore = Pick<
   | 'iterate'
   | 'background'
   | 'blobs'
-  | 'directTables'
+  | 'files'
   | 'pins'
   | 'space'
   | 'acquireSnapshot'
-  | 'acquireForBackup'
   | 'releaseSnapshot'
   | 'watches'
 > &
@@ -99,7 +98,7 @@ export function sourceOfStore(
     location,
     iterate: (range) => store.iterate(asInternal(range), snapshot),
     readLarge: (reference) => store.blobs.readStream(reference, {}),
-    directTables: snapshot === undefined ? store.directTables?.bind(store) : undefined,
+    directTables: snapshot === undefined ? store.files?.directTables.bind(store.files) : undefined,
     floorRecord: () => store.get(versionFloorKey, snapshot),
     lineage: async () => readLineage(store, await readPosition(store, snapshot), snapshot),
     omissions: () => unlessDamaged(Omissions.read(store, snapshot)),

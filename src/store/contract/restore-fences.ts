@@ -15,7 +15,7 @@ import type { WriteOperation } from '../writes/index.js';
 import type { PublicStore } from './public-store.js';
 import { decodeRestore, restoreFenceKey, restoreKey, restoreRunning } from './restore-record.js';
 
-export type FencedStore = Pick<PublicStore, 'get' | 'transactions' | 'shardOf' | 'writeFloor'>;
+export type FencedStore = Pick<PublicStore, 'get' | 'transactions' | 'router'>;
 
 /**
  * Writes throw THEMIS_RESTORE_RUNNING after another restore has taken over.
@@ -55,7 +55,7 @@ export class RestoreFences {
       ];
       await this.#commit(key, (attempt) => attempt.commit(operations));
     };
-    return this.#store.writeFloor?.(value, writeAt) ?? writeAt(0);
+    return this.#store.router?.writeFloor(value, writeAt) ?? writeAt(0);
   }
 
   #commit(fence: Uint8Array, commit: (attempt: Attempt) => Promise<void>): Promise<void> {
@@ -67,7 +67,7 @@ export class RestoreFences {
   }
 
   #shardOf(key: Uint8Array): number {
-    return this.#store.shardOf?.(key) ?? 0;
+    return this.#store.router?.shardOf(key) ?? 0;
   }
 
   #fenceWrite(key: Uint8Array): TransactionOperation {

@@ -3,7 +3,7 @@
  * that a new member of PublicStore must be classified here.
  */
 
-import { type Attempt, unfinishedOver, withCommit } from '../../protocols/transaction/index.js';
+import { type Attempt, withCommit } from '../../protocols/transaction/index.js';
 import { nodeTimers } from '../../runtime/io/index.js';
 import type { BlobSource, PublicStore } from '../contract/index.js';
 import { OrderedWrites } from '../writes/index.js';
@@ -14,7 +14,7 @@ async function refuse(): Promise<never> {
 }
 
 export function unchangingStore(store: PublicStore): PublicStore {
-  const { transactions, unfinished = unfinishedOver(async () => new Map()) } = store;
+  const { transactions, unfinished, files } = store;
   return {
     // An update may end without a write.
     order: Object.assign(new OrderedWrites({ timers: nodeTimers(), flush: refuse }), {
@@ -28,11 +28,13 @@ export function unchangingStore(store: PublicStore): PublicStore {
     putStream: refuse,
     takeSnapshot: refuse,
     erase: refuse,
-    dropHistory: refuse,
     compareReplicas: refuse,
-    directTables: async () => {
-      const tables = await store.directTables?.();
-      return tables && { ...tables, load: refuse };
+    files: files && {
+      dropHistory: refuse,
+      directTables: async () => {
+        const tables = await files.directTables();
+        return tables && { ...tables, load: refuse };
+      },
     },
     transactions: {
       run: (work, budget) => {
@@ -57,7 +59,8 @@ export function unchangingStore(store: PublicStore): PublicStore {
     whole: (reference) => store.whole(reference),
     stat: (key) => store.stat(key),
     iterate: (...read) => store.iterate(...read),
-    acquireSnapshot: () => store.acquireSnapshot(),
+    query: () => false,
+    acquireSnapshot: (use) => store.acquireSnapshot(use),
     releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
     changes: (range) => store.changes(range),
     watches: store.watches,

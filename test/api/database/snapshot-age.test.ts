@@ -242,7 +242,7 @@ test('a backup takes as long as it takes, also from another process', async () =
   const snapshot = remote.acquireSnapshot();
   assert.is(await remote.get(bytes('b'), snapshot), undefined);
   await remote.put(bytes('b'), bytes('2'));
-  const backup = remote.acquireForBackup();
+  const backup = remote.acquireSnapshot('backup');
   assert.is(String(await remote.get(bytes('a'), backup)), '1');
   const cursor = remote.iterate({}, backup);
   await remote.clear({}, Number.POSITIVE_INFINITY);

@@ -238,7 +238,7 @@ for (const [name, open] of Object.entries(forms)) {
     const { store, largeBytes, owner } = await open();
     const db = await opened(new RemoteThemis(name, {}, async () => store));
     // A run costs ten times as much in a cluster.
-    const numRuns = store.shardOf === undefined ? 40 : 12;
+    const numRuns = store.router === undefined ? 40 : 12;
     let runs = 0;
     const calls = fc.array(call, { maxLength: 24, size: 'max' });
     const property = fc.property(calls, (all) => {

@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cursorIterator } from '../../../src/api/level/iterator.js';
 import type { IteratorOptions } from '../../../src/api/level/level-options.js';
+import { unmeasured } from '../../../src/runtime/slo/index.js';
 import {
   BlobReference,
   type StoreCursor,
@@ -28,7 +29,7 @@ class LevelOverCursor extends AbstractLevel<Uint8Array, Uint8Array, Uint8Array> 
   }
 
   _iterator(options: IteratorOptions): object {
-    const store = { pins: lastingPins(), whole: readBlob };
+    const store = { pins: lastingPins(), whole: readBlob, calls: unmeasured };
     const scan = { options, bounds: options, prefixBytes: 0, cursor: this.#cursor, store };
     return cursorIterator(this, { ...scan, name: 'iterator', isDirect: true });
   }

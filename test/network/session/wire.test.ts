@@ -281,7 +281,7 @@ const storeSteps: Steps = {
   'clear a store': () => Promise.all([store.clear(range, 200), store.clear({}, 1 / 0)]),
   'at a snapshot': async () => {
     const snapshot = store.acquireSnapshot();
-    const backup = store.acquireForBackup();
+    const backup = store.acquireSnapshot('backup');
     const read = [await store.has(b('a'), snapshot), await store.getMany(keys, snapshot)];
     await store.clear(range, 0, snapshot);
     store.releaseSnapshot(snapshot);

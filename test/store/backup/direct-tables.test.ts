@@ -89,8 +89,9 @@ function tapped(onChunk: (entries: Buffer) => void): Pick<BackupPorts, 'openStor
   return {
     openStore: async (...given) => {
       const store = await openAnyStore(...given);
-      const directTables = must(store.directTables, 'a plain store').bind(store);
-      store.directTables = async () => {
+      const files = must(store.files, 'a plain store');
+      const directTables = files.directTables.bind(files);
+      files.directTables = async () => {
         const tables = must(await directTables(), 'the addon');
         const load = (entries: Uint8Array, isLast: boolean) => {
           const own = Buffer.from(entries);
@@ -170,7 +171,7 @@ testAddon('a check counts each entry once, at whichever step its state breaks', 
   const count = 6_000;
   const db = await filled(count);
   const store = storeOf(db);
-  const real = must(await store.directTables?.(), 'the addon');
+  const real = must(await store.files?.directTables(), 'the addon');
   assert.match(Buffer.from(await real.middleKey()).toString(), /^k\d+$/);
   for (let broken = 1, steps = 1; broken <= steps + 1; broken++) {
     let entries = 0;

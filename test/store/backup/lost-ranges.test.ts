@@ -196,7 +196,7 @@ async function withLostShard(work: (db: Themis, root: string, earlier: string) =
 }
 
 function assertOneShard(db: Themis, missing: readonly number[]): void {
-  const shardOf = (at: number) => storeOf(db).shardOf?.(Buffer.from(keyAt(at)));
+  const shardOf = (at: number) => storeOf(db).router?.shardOf(Buffer.from(keyAt(at)));
   assert.deepEqual(new Set(missing.map(shardOf)), new Set([1]));
   const span = Math.max(...missing) - Math.min(...missing) + 1;
   assert.ok(span > missing.length, 'the range has keys of the other shard');

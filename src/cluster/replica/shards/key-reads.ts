@@ -144,7 +144,7 @@ export async function valuesInSlices(
   const hasExpired = store.reader.expiredBy(store.reader.wallMs);
   const values: (Buffer | undefined)[] = [];
   // The caller may release its version between two slices.
-  store.acquireSnapshot(version);
+  store.acquireSnapshotAt(version);
   try {
     await inSlices(keys.length, limits.sliceKeys, pace, async (from, to) => {
       const asked = [keys.slice(from, to), version, hasExpired] as const;

@@ -549,7 +549,7 @@ export class ReplicaService implements ShardService {
   }
 
   #hold(replica: ShardReplica, version: number): void {
-    replica.store.acquireSnapshot(version);
+    replica.store.acquireSnapshotAt(version);
     const holders = this.#held.get(version);
     if (holders === undefined) this.#held.set(version, [replica]);
     else holders.push(replica);
@@ -653,7 +653,7 @@ export class ReplicaService implements ShardService {
   #iterateNewest(replica: ShardReplica, range: KeyRange): StoreCursor {
     const { store } = replica;
     const { version, committed } = replica.barriers.readVersion();
-    store.acquireSnapshot(version);
+    store.acquireSnapshotAt(version);
     const release = (): void => store.releaseSnapshot(version);
     const cursor = new HoldingCursor(store.iterate(range, version), release);
     const confirmed = (committed ?? Promise.resolve()).then(() => replica.confirm());

@@ -22,13 +22,7 @@ import type { Run } from './runs.js';
 
 export type ArchivedStore = Pick<
   PublicStore,
-  | 'acquireSnapshot'
-  | 'acquireForArchive'
-  | 'releaseSnapshot'
-  | 'iterate'
-  | 'get'
-  | 'blobs'
-  | 'watches'
+  'acquireSnapshot' | 'releaseSnapshot' | 'iterate' | 'get' | 'blobs' | 'watches'
 >;
 
 export function logsOf({ watches }: ArchivedStore): WatchedLogs {
@@ -74,7 +68,7 @@ export class HeldCut {
    * THEMIS_RESTORE_UNFINISHED, since a half-restored state must not be archived.
    */
   static async take(store: ArchivedStore, clock: Clock, calledMs: number | null): Promise<HeldCut> {
-    const snapshot = store.acquireForArchive?.() ?? store.acquireSnapshot();
+    const snapshot = store.acquireSnapshot('archive');
     const beganMs = clock.monotonicMs();
     const beganWallMs = clock.wallMs();
     let takenMs = beganMs;

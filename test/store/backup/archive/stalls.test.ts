@@ -62,7 +62,7 @@ for (const form of [{}, { replicas: 3 }] as const) {
           await db.put('a', 'before');
           let snapshot: number | undefined;
           store.order.beforeWrite = () => {
-            snapshot ??= store.acquireForArchive?.() ?? store.acquireSnapshot();
+            snapshot ??= store.acquireSnapshot('archive');
           };
           await write(db);
           assert.is.not(await db.get('a'), 'before', name);
