@@ -1,4 +1,18 @@
-/** A writer's background jobs: writing bases, retrying large values, hashing the state, expiry. */
+/**
+ * The background jobs of an archive's writer. After each segment, the writer asks `due` for a job.
+ * One job runs at a time, and the first row that applies is chosen:
+ *
+ *   base     copies the whole state, if a restore has no base or would replay too much log
+ *   expiry   removes the bases and segments that are past the retention
+ *   retry    copies the large values that could not be read earlier (lacking-values.ts)
+ *   check    hashes the state, so that `themis archive verify` can compare a replay with it
+ *
+ * After a job has failed, all jobs wait, for a time that doubles with each failure.
+ *
+ * A restored store that takes a branch over begins with the base of the former store. Such a
+ * *predecessor's base* lacks the writes of clients during the restore, and has other manifests for
+ * large values, so no hash matches its replay. The store replaces it after `archiveInheritedMs`.
+ */
 import { assert, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
@@ -32,7 +46,7 @@ const jobNames = {
   check: 'Hashing the state',
 } as const;
 
-/** Each begins right after a segment, which shows that its writer still has the archive. */
+/** A job begins right after a segment is written, which proves that the writer owns the branch. */
 export type CutJob = keyof typeof jobNames;
 
 /** First and longest delay after a job has failed, in milliseconds. */
@@ -43,6 +57,15 @@ const checkShare = 100;
 const busyCheckMs = 3_600_000;
 /** The longest interval between two attempts to expire a base that seems old enough. */
 const expiryMsMax = 3_600_000;
+/** A new base is due once the log is this many times the size of the last base. */
+const logBaseRatio = 4;
+
+/** A hash of the state, and the point of the chain at which it was taken. */
+interface HashedPoint {
+  readonly segment: number;
+  readonly chainBytes: number;
+  readonly check: StateCheck;
+}
 
 /** Invariants: one job runs at a time, and `bases` is sorted by segment. */
 export class BaseKeeper {
@@ -55,33 +78,36 @@ export class BaseKeeper {
   readonly #deps: JobDeps;
   /** The base of the newest moment. */
   #newest: BaseDescriptor | null = null;
-  /** The store has accepted a loss since that base. The log has no commands for a loss. */
+  /** The store has accepted a loss of data since that base. A replay of the log would miss it. */
   #hasNewLoss = false;
-  #expiryAtMs = 0;
-  readonly #bornMs: number;
+  #lastHash: HashedPoint | null = null;
+  /** Jobs that have failed in a row. */
   #failures = 0;
-  #notBeforeMs = 0;
-  /** The last hash: when the next may follow, and the point of the chain that it covers. */
-  #checked: { nextMs: number; segment: number; chainBytes: number; check: StateCheck | null };
+  // The times below are monotonic.
+  readonly #startedMs: number;
+  #nextJobMs = 0;
+  #nextExpiryMs = 0;
+  #nextCheckMs: number;
 
   constructor(deps: JobDeps) {
     this.#deps = deps;
     this.lacking = new LackingValues(deps);
-    this.#bornMs = deps.clock.monotonicMs();
-    this.#checked = { nextMs: deps.clock.monotonicMs(), segment: 0, chainBytes: 0, check: null };
+    this.#startedMs = deps.clock.monotonicMs();
+    this.#nextCheckMs = this.#startedMs;
   }
 
+  /** The wall times of the oldest base and of the newest. */
   get times() {
     return { earliestMs: this.bases[0]?.timeMs ?? null, baseMs: this.#newest?.timeMs ?? null };
   }
 
-  /** `listed` are the bases from before `head` was read. */
+  /** The caller must list the bases before it reads `head`. */
   async load(archive: ArchiveObjects, listed: BaseName[], head: ArchiveSegment | null) {
     await this.lacking.load(archive);
     const name = head && newestRoute(listed, head.header)?.base;
-    // A base that cannot be read is replaced.
-    const found = name ? await readBase(archive, name).catch(nullIfCorrupt) : null;
-    [this.bases, this.#newest] = [listed, found];
+    // Without a readable base, `due` asks for a new one.
+    this.#newest = name ? await readBase(archive, name).catch(nullIfCorrupt) : null;
+    this.bases = listed;
   }
 
   /** Null if the chain cannot be restored. */
@@ -91,12 +117,13 @@ export class BaseKeeper {
 
   /** Cancels the backoff: the chain has lost an object and needs a new base at once. */
   hurry(): void {
-    this.#notBeforeMs = 0;
+    this.#nextJobMs = 0;
   }
 
   /** The newest hash of the span that begins with this segment. */
   checkOf(first: number): StateCheck | null {
-    return this.#checked.segment >= first ? this.#checked.check : null;
+    const hash = this.#lastHash;
+    return hash !== null && hash.segment >= first ? hash.check : null;
   }
 
   /**
@@ -104,39 +131,49 @@ export class BaseKeeper {
    * the last cut had no changes.
    */
   due(head: ArchiveSegment | null, isQuiet: boolean): CutJob | null {
-    const { clock } = this.#deps;
-    const newest = this.#newest;
-    if (this.running !== null || clock.monotonicMs() < this.#notBeforeMs) return null;
-    if (head === null || newest === null || this.routeTo(head.header) === null) return 'base';
-    const { chain, chainBytes, retentionMs = Infinity, origin } = head.header;
-    const bytesMax = Math.max(limits.archiveBaseLogBytes, 4 * newest.run.bytes);
-    const isOld =
-      ageAt(head.header) - ageAt(newest) > Math.min(limits.archiveBaseMsMax, retentionMs / 2);
-    const isWinding = (origin?.skips.length ?? 0) > limits.archiveSkipsMax;
-    // An inherited base allows no hash, and lacks the writes of clients during the restore.
-    const hasSettled = clock.monotonicMs() - this.#bornMs > limits.archiveInheritedMs;
-    if (isInherited(newest, head) && (hasSettled || isWinding)) return 'base';
-    if (chainBytes - newest.chainBytes > bytesMax || isOld || this.#hasNewLoss) return 'base';
-    const mayExpire = this.#pastRetention(retentionMs).length > 0;
-    if (mayExpire && clock.monotonicMs() >= this.#expiryAtMs) return 'expiry';
+    const base = this.#newest;
+    if (this.running !== null || this.#nowMs < this.#nextJobMs) return null;
+    if (head === null || base === null || this.#needsNewBase(head.header, base)) return 'base';
+    const { retentionMs = Infinity } = head.header;
+    const hasOldBases = this.#pastRetention(retentionMs).length > 0;
+    if (hasOldBases && this.#nowMs >= this.#nextExpiryMs) return 'expiry';
     if (this.lacking.isDue) return 'retry';
-    const checked = this.#checked.segment >= chain ? this.#checked.chainBytes : 0;
-    // No restore could be compared with the hash: see `followsRestore`.
-    if (chainBytes <= Math.max(checked, newest.chainBytes) || isInherited(newest, head))
-      return null;
-    return clock.monotonicMs() >= this.#checked.nextMs + (isQuiet ? 0 : busyCheckMs)
-      ? 'check'
-      : null;
+    return this.#needsHash(head.header, base, isQuiet) ? 'check' : null;
+  }
+
+  #needsNewBase(head: ArchiveHeader, base: BaseDescriptor): boolean {
+    if (this.routeTo(head) === null || this.#hasNewLoss) return true;
+    const logBytesMax = Math.max(limits.archiveBaseLogBytes, logBaseRatio * base.run.bytes);
+    if (head.chainBytes - base.chainBytes > logBytesMax) return true;
+    const ageMsMax = Math.min(limits.archiveBaseMsMax, (head.retentionMs ?? Infinity) / 2);
+    if (ageAt(head) - ageAt(base) > ageMsMax) return true;
+    if (!isPredecessorBase(base, head)) return false;
+    // Each restore to an earlier time adds a part of the log that a replay must skip.
+    const hasTooManySkips = (head.origin?.skips.length ?? 0) > limits.archiveSkipsMax;
+    return hasTooManySkips || this.#nowMs - this.#startedMs > limits.archiveInheritedMs;
+  }
+
+  /** A hash is useful only if the log has grown since the base, and since the last hash. */
+  #needsHash(head: ArchiveHeader, base: BaseDescriptor, isQuiet: boolean): boolean {
+    const hash = this.#lastHash;
+    const hashedBytes = hash !== null && hash.segment >= head.chain ? hash.chainBytes : 0;
+    const hasGrown = head.chainBytes > Math.max(hashedBytes, base.chainBytes);
+    const dueMs = this.#nextCheckMs + (isQuiet ? 0 : busyCheckMs);
+    return hasGrown && !isPredecessorBase(base, head) && this.#nowMs >= dueMs;
+  }
+
+  get #nowMs(): number {
+    return this.#deps.clock.monotonicMs();
   }
 
   /** `held` is the last moment of `segment`; the job releases it. */
   begin(job: CutJob, archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): void {
     assert(this.running === null, 'one job runs at a time');
     const work = {
-      base: () => this.#base(archive, held, segment),
+      base: () => this.#writeBase(archive, held, segment),
       expiry: () => this.#expire(archive, segment),
       retry: () => this.lacking.retry(archive, held),
-      check: () => this.#check(held, segment),
+      check: () => this.#hash(held, segment),
     }[job]();
     const released = work.finally(() => held.release());
     this.running = released.then(
@@ -146,53 +183,50 @@ export class BaseKeeper {
   }
 
   #ended(problem: string | null): void {
-    const { clock, events, signal } = this.#deps;
+    const { events, signal } = this.#deps;
     this.running = null;
     if (signal.aborted) return;
     this.problem = problem;
     this.#failures = problem === null ? 0 : this.#failures + 1;
     if (problem === null) return;
     const delayMs = Math.min(retryMsMax, retryMs * 2 ** (this.#failures - 1));
-    this.#notBeforeMs = clock.monotonicMs() + delayMs;
+    this.#nextJobMs = this.#nowMs + delayMs;
     events.record('warn', 'archive job failed', problem);
   }
 
-  /** The bases that could replace older ones by the wall clock, newest first. */
+  /** The bases that are past the retention by the wall clock, newest first, without the oldest. */
   #pastRetention(retentionMs: number): BaseName[] {
     const endMs = this.#deps.clock.wallMs() - retentionMs;
     return this.bases.filter(({ timeMs }, at) => at > 0 && timeMs <= endMs).reverse();
   }
 
   /**
-   * Keeps the newest base that is past the retention by the clock and by the archive's age,
-   * everything after it, and the bases that later restores began with.
+   * Removes everything before the newest base that is past the retention. The archive's own age
+   * must agree with the wall clock, which may have jumped ahead.
    */
   async #expire(archive: ArchiveObjects, { header }: ArchiveSegment): Promise<void> {
     const { retentionMs = Infinity } = header;
     const marginMs = pauseMsMax(retentionMs);
-    this.#expiryAtMs = this.#deps.clock.monotonicMs() + Math.min(expiryMsMax, marginMs);
+    this.#nextExpiryMs = this.#nowMs + Math.min(expiryMsMax, marginMs);
     for (const name of this.#pastRetention(retentionMs)) {
       const base = await readBase(archive, name).catch(nullIfCorrupt);
       if (base === null || ageAt(header) - ageAt(base) < retentionMs + marginMs) continue;
-      let oldest = name;
-      for (const { first, routes } of (await readContents(archive)).spans.toReversed()) {
-        const start = routes[0]?.base ?? oldest;
-        if (first > oldest.segment && start.segment < oldest.segment) oldest = start;
-      }
+      const oldest = await oldestNeededBase(archive, name);
       await expireBefore(archive, oldest);
       this.bases = this.bases.filter(({ segment }) => segment >= oldest.segment);
       return expireBranches(archive, retentionMs, this.#deps.clock.wallMs());
     }
   }
 
-  async #base(archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): Promise<void> {
+  /** Writes a base. If the state is unchanged, the new base reuses the parts of the last one. */
+  async #writeBase(archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): Promise<void> {
     const before = this.routeTo(segment.header) && this.#newest;
     const lineage = await held.lineage();
-    const isSame =
+    const isUnchanged =
       before?.chainBytes === segment.header.chainBytes &&
-      !isInherited(before, segment) &&
+      !isPredecessorBase(before, segment.header) &&
       lossOf(before) === lineage.loss;
-    const renewed = isSame ? await renewBase(archive, { ...before, lineage }, segment) : null;
+    const renewed = isUnchanged ? await renewBase(archive, { ...before, lineage }, segment) : null;
     const { base, reused } = renewed ?? (await writeBase(archive, held, segment, this.lacking));
     const fromMs = this.bases.at(-1)?.timeMs ?? base.timeMs;
     const { entries, bytes } = base.run;
@@ -207,20 +241,30 @@ export class BaseKeeper {
     await scrubValues(this.#deps, archive, held, { values: reused, fromMs, toMs: base.timeMs });
   }
 
-  async #check(held: HeldCut, { number: segment, header }: ArchiveSegment): Promise<void> {
-    const { clock, signal } = this.#deps;
+  async #hash(held: HeldCut, { number: segment, header }: ArchiveSegment): Promise<void> {
     const { timeMs, chainBytes } = header;
-    const beganMs = clock.monotonicMs();
-    const hash = await hashState(held, timeMs, signal);
-    const nextMs = beganMs + (clock.monotonicMs() - beganMs) * checkShare;
+    const beganMs = this.#nowMs;
+    const hash = await hashState(held, timeMs, this.#deps.signal);
+    const tookMs = this.#nowMs - beganMs;
     const { loss } = await held.lineage();
     this.#hasNewLoss = this.#newest !== null && lossOf(this.#newest) !== loss;
-    if (hash !== null && !this.#hasNewLoss)
-      this.#checked = { nextMs, segment, chainBytes, check: { timeMs, hash } };
+    if (hash === null || this.#hasNewLoss) return;
+    this.#lastHash = { segment, chainBytes, check: { timeMs, hash } };
+    this.#nextCheckMs = beganMs + tookMs * checkShare;
   }
 }
 
-/** Whether the base is that of the store from which this one was restored. */
-function isInherited(base: BaseName, { header }: ArchiveSegment): boolean {
-  return base.segment < (header.restored?.segment ?? 0);
+/** `kept`, or an older base with which a later restore began its chain. */
+async function oldestNeededBase(archive: ArchiveObjects, kept: BaseName): Promise<BaseName> {
+  let oldest = kept;
+  for (const { first, routes } of (await readContents(archive)).spans.toReversed()) {
+    const start = routes[0]?.base ?? oldest;
+    if (first > oldest.segment && start.segment < oldest.segment) oldest = start;
+  }
+  return oldest;
+}
+
+/** Whether the base is older than the last restore that took the branch over. */
+function isPredecessorBase(base: BaseName, { restored }: ArchiveHeader): boolean {
+  return base.segment < (restored?.segment ?? 0);
 }
