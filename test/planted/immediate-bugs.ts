@@ -11,8 +11,8 @@ export const immediateBugs: readonly PlantedBug[] = [
   {
     name: 'immediate: a lean transaction does not validate its reads',
     file: 'src/protocols/transaction/lean-transactions.js',
-    find: 'this.isLean && this.isCurrent',
-    replace: 'this.isLean',
+    find: 'attempt.isLean && attempt.isCurrent',
+    replace: 'attempt.isLean',
     ...history,
   },
   {

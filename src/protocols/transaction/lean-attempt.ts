@@ -34,6 +34,13 @@ export interface LeanShard {
   getLean(key: Uint8Array, hash: number, hasExpired: HasExpired): Buffer | undefined | typeof far;
 }
 
+/** The transaction of a lean attempt. An upgrade calls both methods, in this order. */
+export interface LeanOwner {
+  beginGeneral(): RunningAttempt;
+  /** The general attempt has taken over the reads and writes. */
+  upgraded(general: RunningAttempt): void;
+}
+
 const noWrites: TransactionOperation[] = [];
 
 /** The expiry of the value that `getLean` has just found; 0 for none. */
@@ -48,10 +55,11 @@ const noteExpiry: HasExpired = (expiresMs) => {
  * Invariants: every read has the value of `#version`; `#writes` has one operation for each key, and
  * `#writeHashes` the hash of that key; no array changes after the upgrade.
  */
-export abstract class LeanAttempt implements Attempt {
+export class LeanAttempt implements Attempt {
   /** The earliest expiry among the values that were read; infinite for none. */
-  protected firstExpiryMs = Number.POSITIVE_INFINITY;
+  firstExpiryMs = Number.POSITIVE_INFINITY;
   readonly #shard: LeanShard;
+  readonly #owner: LeanOwner;
   /** The newest version at the first read. */
   #version = 0;
   #reads: LeanRead[] | null = null;
@@ -60,12 +68,10 @@ export abstract class LeanAttempt implements Attempt {
   #bytes = 0;
   #stage: 'lean' | 'proposed' | RunningAttempt = 'lean';
 
-  constructor(shard: LeanShard) {
+  constructor(shard: LeanShard, owner: LeanOwner) {
     this.#shard = shard;
+    this.#owner = owner;
   }
-
-  /** Returns a new general attempt, which `adopt` has filled before anything else uses it. */
-  protected abstract beginGeneral(adopt: (general: RunningAttempt) => void): RunningAttempt;
 
   get isLean(): boolean {
     return this.#stage === 'lean';
@@ -144,18 +150,18 @@ export abstract class LeanAttempt implements Attempt {
   upgrade(): RunningAttempt {
     if (this.#stage === 'proposed') throw endedError();
     if (this.#stage !== 'lean') return this.#stage;
-    return this.beginGeneral((general) => {
-      assert(general.adopt !== undefined, 'the attempts of a plain store are local');
-      assert(this.#stage === 'lean', 'an attempt is upgraded once');
-      assert(this.#writes.length === (this.#writeHashes?.length ?? 0), 'each write has its hash');
-      this.#stage = general;
-      general.write(this.#writes, 'stable');
-      if (this.#reads !== null) general.adopt(this.#version, this.#reads);
-    });
+    const general = this.#owner.beginGeneral();
+    assert(general.adopt !== undefined, 'the attempts of a plain store are local');
+    assert(this.#writes.length === (this.#writeHashes?.length ?? 0), 'each write has its hash');
+    this.#stage = general;
+    general.write(this.#writes, 'stable');
+    if (this.#reads !== null) general.adopt(this.#version, this.#reads);
+    this.#owner.upgraded(general);
+    return general;
   }
 
   /** Whether no write has changed the reads. Ignores locks and expiries. */
-  protected get isCurrent(): boolean {
+  get isCurrent(): boolean {
     if (this.#reads === null) return true;
     for (const { key, hash } of this.#reads) {
       if (!this.#shard.isUnwritten(key, hash, this.#version)) return false;
@@ -163,7 +169,8 @@ export abstract class LeanAttempt implements Attempt {
     return true;
   }
 
-  protected proposed(): void {
+  /** Ends the attempt: the store has its writes. */
+  proposed(): void {
     assert(this.#stage === 'lean', 'an upgraded attempt does not commit as a lean attempt');
     this.#stage = 'proposed';
   }
