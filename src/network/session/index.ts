@@ -24,7 +24,7 @@ export { declareCommand, outlastCallers } from './command-callers.js';
 export { confinedError } from './confined-answers.js';
 export { ConfinedOwners } from './confined-owners.js';
 export { checkTargets } from './confined-targets.js';
-export { checkCluster, type NodeIdentity } from './node-identity.js';
+export { checkCluster } from './node-identity.js';
 export { NodeTable, type NodeTableDeps, type SessionLane } from './node-table.js';
 export { askNodes, givenUpSender } from './observe-calls.js';
 export type { FoundOwner } from './owner-calls.js';

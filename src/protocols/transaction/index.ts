@@ -35,7 +35,6 @@ export {
   writeConflict,
 } from './attempt-shell.js';
 export {
-  type Attempts,
   versionLost,
 } from './attempts.js';
 export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.js';

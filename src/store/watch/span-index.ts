@@ -23,15 +23,6 @@ export class SpanIndex<T> {
   #root: SpanNode<T> | null = null;
   #serial = 0;
 
-  /** The smallest span that contains all others; null when there is none. */
-  get hull(): KeySpan | null {
-    if (this.#root === null) return null;
-    let first = this.#root;
-    while (first.left !== null) first = first.left;
-    const { highest } = this.#root;
-    return { low: first.low, high: highest === unbounded ? null : highest };
-  }
-
   /** Returns the function that removes the span. */
   add(span: KeySpan, value: T): () => void {
     const [serial, low, high] = [++this.#serial, span.low, span.high ?? unbounded];

@@ -48,7 +48,6 @@ const environment: CommandEnvironment = {
     return process.stdin;
   },
   hasInput: () => !isatty(0) && !isNullDevice(0),
-  isInteractive: () => isatty(0) && isatty(2),
   env: process.env,
   openStore: async (folder, options) => {
     (await import('../../network/session/command-callers.js')).declareCommand();

@@ -58,7 +58,6 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: readonly string[];
   readonly tty?: number;
-  readonly isInteractive?: boolean;
   readonly clock?: Clock;
   readonly timers?: Timers;
   readonly commands?: readonly Command[];
@@ -123,7 +122,6 @@ export class Machine {
           yield* chunks;
         })(),
         hasInput: () => options.stdin !== undefined,
-        isInteractive: () => options.isInteractive === true,
         env,
         openStore: async (folder, engine) => {
           const store = await this.#open(folder, engine);

@@ -83,8 +83,6 @@ export interface CommandEnvironment extends Timing {
   readonly stdin: AsyncIterable<Uint8Array> & { destroy?(): unknown };
   /** False if stdin is a terminal or the null device. */
   readonly hasInput: () => boolean;
-  /** Whether stdin and stderr are terminals, so that a person can answer a question. */
-  readonly isInteractive: () => boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly openStore: (folder: string, options: ThemisOptions) => Promise<Themis>;
   readonly connectStore: (
