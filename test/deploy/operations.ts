@@ -216,7 +216,7 @@ async function asNode(call: (caller: Caller) => Promise<unknown>): Promise<void>
 
 const strayPart = {
   home: 99,
-  reads: { keys: [], ranges: [], tracked: null },
+  reads: { tracked: null },
   operations: [],
   ticket: null,
 };

@@ -29,7 +29,7 @@ export const percolatorBugs: readonly PlantedBug[] = [
   {
     ...oneRound,
     name: 'a serializable commit in one round has read a range',
-    find: '!parts.every(hasOnlyTrackedKeys)',
+    find: 'parts.some(hasReadRanges)',
     replace: 'false',
     filter: 'only a small transaction',
     expects: 'only a small transaction that has read no range',

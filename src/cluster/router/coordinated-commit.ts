@@ -81,7 +81,7 @@ export function coordinateAt(
 }
 
 function weightOfPart({ operations, reads }: NumberedPart): number {
-  return weightOf(operations, reads.keys.length + (reads.tracked?.keys.length ?? 0));
+  return weightOf(operations, reads.tracked?.keys.length ?? 0);
 }
 
 /** Times the commit. A refusal is a result, not a rejection, so it is inspected too. */

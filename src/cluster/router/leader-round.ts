@@ -141,7 +141,7 @@ function whenProved(shard: ScannedShard, answer: RangeLeader): Promise<void> | n
     // A call would open the connection again.
     if (leader.isClosed) throw closingError();
     const tracked = { ballot, version, keys: [], spans: [] };
-    const confirmed = service.commits.checkReads({ keys: [], ranges: [], tracked });
+    const confirmed = service.commits.checkReads({ tracked });
     return leader.unlessDeposed(service, confirmed);
   });
 }

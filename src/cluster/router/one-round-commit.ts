@@ -47,7 +47,7 @@ export function commitAtOneLeader(
   inTwoPhases: () => Promise<void>,
 ): Promise<void> | null {
   const first = must(parts[0], 'a commit has a part');
-  if (protocol !== 'two-phase' || !parts.every(hasOnlyTrackedKeys)) return null;
+  if (protocol !== 'two-phase' || parts.some(hasReadRanges)) return null;
   if (commandBytesOf(first.operations) > limits.oneRoundBytesMax) return null;
   const nodes = routeTo(first.shard).leader.services.map(({ node }) => node);
   const led: LedPart[] = [];
@@ -66,9 +66,8 @@ export function commitAtOneLeader(
   return commitWhenFree(name, led, inTwoPhases);
 }
 
-/** Whether the part has read no range, and its reads can be validated within a tick. */
-function hasOnlyTrackedKeys({ reads: { keys, ranges, tracked } }: NumberedPart): boolean {
-  return keys.length === 0 && ranges.length === 0 && (tracked?.spans.length ?? 0) === 0;
+function hasReadRanges({ reads }: NumberedPart): boolean {
+  return (reads.tracked?.spans.length ?? 0) > 0;
 }
 
 function hasReadOnlyKeys({ keys }: LedPart): boolean {

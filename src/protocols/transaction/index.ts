@@ -34,9 +34,7 @@ export {
   endedError,
   writeConflict,
 } from './attempt-shell.js';
-export {
-  versionLost,
-} from './attempts.js';
+export { versionLost } from './attempts.js';
 export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.js';
 export {
   type CommandOperation,
@@ -113,7 +111,6 @@ export {
   commitOnePart,
   lockedKeysOf,
   unchangedCheck,
-  whileUnchanged,
   withDeadlines,
 } from './remote-validation.js';
 export { ResultGroups } from './result-groups.js';

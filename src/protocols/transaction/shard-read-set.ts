@@ -41,6 +41,6 @@ export class ShardReadSet implements Reads {
 
   /** For the leader: these keys and ranges must be unchanged since the reads. */
   unchanged({ keys, spans }: Reads = this): VersionedReads {
-    return { keys: [], ranges: [], tracked: { ...this.#point, keys: [...keys], spans } };
+    return { tracked: { ...this.#point, keys: [...keys], spans } };
   }
 }

@@ -65,8 +65,6 @@ export interface TransactionShard {
   confirm(): Promise<unknown>;
   /** Version of the newest value; 0 for none. */
   versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number>;
-  /** Whether a key of the range was, or may have been, written after `version`. */
-  hasChanged(range: KeyRange, version: number): Promise<boolean>;
   /** Iterates over the committed state only. */
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
   /** Reads the committed state; see `PublicStore.query`. It gives up while keys are locked. */

@@ -66,7 +66,7 @@ interface CachedRead extends ValueRead {
 
 /** Keys in one request for versions. */
 const versionsAtOnce = 128;
-const nothingRead = { keys: [], ranges: [], tracked: null } as const;
+const nothingRead = { tracked: null } as const;
 
 /** Attempts at leaders in other processes. */
 export function versionedAttempts(shards: RemoteShards): Attempts {

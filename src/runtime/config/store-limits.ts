@@ -30,8 +30,6 @@ export const pendingOperationsMax = 1 << 20;
 
 /** Memory for keys written while transactions are open. A transaction older than these retries. */
 export const recentWritesBytesMax = 32 * MiB;
-/** Newest writes of a shard against which a client's range read is validated. */
-export const checkedChangesMax = 65_536;
 /** Keys and values that a transaction may write, in bytes. */
 export const transactionBytesMax = 256 * MiB;
 /** Longest time until a value expires, in milliseconds: 100 years. */

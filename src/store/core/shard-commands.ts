@@ -189,7 +189,7 @@ class CommandAttempt {
       reader = shard.beginTransaction();
       const keys = readNames(this.#steps);
       const tracked = { ballot: shard.ballot, version: reader.version, keys, spans: [] };
-      checkUnchanged = unchangedCheck(shard, { keys: [], ranges: [], tracked, expiresMs });
+      checkUnchanged = unchangedCheck(shard, { tracked, expiresMs });
     }
     try {
       await written;

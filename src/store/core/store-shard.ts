@@ -16,7 +16,6 @@ import {
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
 import { assert, isBytes, isThemisError, type KeyRange } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import {
   BlobReference,
   type EntryVisitor,
@@ -33,7 +32,6 @@ import {
 } from '../../storage/state/index.js';
 import { WaitingCursor } from '../scans/index.js';
 import type { ValueWriter } from '../values/index.js';
-import type { ChangeFeed } from '../watch/index.js';
 import { checkPartLimits } from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
 import type { Committer } from './committer.js';
@@ -51,7 +49,6 @@ interface ReadableStore {
   hasMany(keys: readonly Uint8Array[], version: number, hasExpired: HasExpired): Promise<boolean[]>;
   iterate(range: KeyRange, version: number, hasExpired: HasExpired): StoreCursor;
   query: TransactionShard['query'];
-  changes(range: KeyRange): Promise<ChangeFeed>;
 }
 
 interface StoreShardDeps {
@@ -308,21 +305,6 @@ export class StoreShard implements TransactionShard {
     });
     this.#known = { ballot, writes, runs };
     return runs;
-  }
-
-  async hasChanged(range: KeyRange, version: number): Promise<boolean> {
-    await this.locks.whenReleased(this.locks.writesIn(range));
-    const { proposedIndex } = this.#deps.log;
-    if (proposedIndex - version > limits.checkedChangesMax) return true;
-    await this.whenCommitted(proposedIndex);
-    const feed = await this.#store.changes(range);
-    try {
-      const { commands, upTo } = await feed.read({ after: version, position: null }, range);
-      return commands.length > 0 || upTo < proposedIndex;
-    } catch (error) {
-      if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return true;
-      throw error;
-    }
   }
 
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor {

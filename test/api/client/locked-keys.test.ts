@@ -19,7 +19,7 @@ test('a write of a locked key holds up later writes of its keys, and no others',
   const [client, other] = [await connect(), await connect()];
   try {
     const { calls } = other.routeTo(must(other.leaders[0], 'there is a shard').group);
-    const reads = { keys: [], ranges: [], tracked: null };
+    const reads = { tracked: null };
     await calls.prepare('t', { home: null, reads, operations: [put('locked', '')], ticket: null });
     const answered: string[] = [];
     const write = async (name: string, ...operations: ReturnType<typeof put>[]) => {

@@ -262,7 +262,7 @@ test('what is committed is in a scan although a shard has not written it', () =>
     // Long enough for fragments; but those of a transaction over several shards go to the logs.
     const large = 'b'.repeat(limits.clusterInlineBytesMax + 1);
     const part = ({ key }: Placed) => {
-      const reads = { keys: [], ranges: [], tracked: null };
+      const reads = { tracked: null };
       return { reads, operations: [put(key, large)], ticket: null };
     };
     const short = (value: unknown) => String(value).replace(large, 'b');
@@ -309,7 +309,7 @@ test('no write overtakes a committed transaction in a sublevel in braces', () =>
       return routedCommits(must(leader, 'a shard has a route'));
     }) as [ShardCommits, ShardCommits];
     const part = (key: Buffer) => {
-      const reads = { keys: [], ranges: [], tracked: null };
+      const reads = { tracked: null };
       return { reads, operations: [put(key, 'v')], ticket: null };
     };
     const commit = async (name: string, isLeaderMoved: boolean): Promise<void> => {

@@ -34,7 +34,7 @@ for (const home of [null, 1]) {
     const leader = new LosingLeader();
     const request = {
       home,
-      reads: { keys: [], ranges: [], tracked: null },
+      reads: { tracked: null },
       operations: [],
       ticket: null,
     };

@@ -203,7 +203,7 @@ test("another client's write session can be neither attached nor written", async
 test("another client's transactions cannot be named, and a receipt is only deleted", async () => {
   const shard = cluster.shardOf('!shop!t');
   const shop = await cluster.atLeader('shop', shard);
-  const reads = { keys: [], ranges: [], tracked: null };
+  const reads = { tracked: null };
   const commit = (name: string, ...operations: ReturnType<typeof put>[]) => {
     const parts = [{ shard, reads, operations, ticket: null }];
     return outcomeOf(shop.call(methods.commit, { name, protocol: 'two-phase', parts }));
@@ -230,7 +230,7 @@ for (const who of ['admin', 'shop'] as const) {
     const { session } = await caller.call(methods.openCommands, shard);
     const part = {
       shard,
-      reads: { keys: [], ranges: [], tracked: null },
+      reads: { tracked: null },
       operations,
       ticket: null,
     };
@@ -279,7 +279,7 @@ test('a part whose last write would exceed a limit is refused before the commit'
     );
   };
   const partOf = (shard: number, operations: ReturnType<typeof put>[]) => {
-    return { shard, reads: { keys: [], ranges: [], tracked: null }, operations, ticket: null };
+    return { shard, reads: { tracked: null }, operations, ticket: null };
   };
   const [tag, length] = [keyAt(2), limits.batchOperationsMax + 1];
   const beyond = {

@@ -122,9 +122,7 @@ async function checkMalformed(calls: readonly Promise<unknown>[]): Promise<void>
 test('a listing without a page, and a write without a manifest, are malformed', async () => {
   const shard = cluster.shardOf('a');
   const operations = [{ type: 'blob', key: Buffer.from('a'), value: randomBytes(76) }] as const;
-  const parts = [
-    { shard, reads: { keys: [], ranges: [], tracked: null }, operations, ticket: null },
-  ];
+  const parts = [{ shard, reads: { tracked: null }, operations, ticket: null }];
   await atLeader('admin', shard, async (caller) => {
     const { client } = await caller.call(methods.attachSession, shard, null);
     await checkMalformed([

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { methodOf, type methods, targetsOf } from '../../../src/network/session/calls/table.js';
-import { must } from '../../../src/runtime/base/index.js';
+import { isThemisError, must } from '../../../src/runtime/base/index.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
 import { shown } from './recorded-ends.js';
 
@@ -47,9 +47,8 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   takeTurn: '<a>',
   leaveTurn: 'ticket:6',
   checkTracked: '<a> {gte:<a>}',
-  checkReads: '<a> {gte:<a>}',
   prepareTracked: 'transaction:"a" <a> {gte:<a>} <b> ticket:6',
-  prepareCommit: 'transaction:"a" <a> {gte:<a>} <b>',
+  prepareCommit: 'transaction:"a" <a> <b>',
   decideCommit: 'transaction:"a"',
   stageCommit: 'transaction:"a"',
   forgetCommit: 'transaction:"a"',
@@ -107,6 +106,12 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {
   assert.equal(recordedTargets(), expected);
+});
+
+test('reads that name their own versions are refused, since no leader would validate them', () => {
+  const body = bodyReader(Buffer.from('8201010161c80101016100c901', 'hex'));
+  const refused = (error: unknown) => isThemisError(error, 'THEMIS_MESSAGE_INVALID');
+  assert.throws(() => targetsOf(must(methodOf(72), 'it has a row'), body), refused);
 });
 
 test.run();

@@ -83,12 +83,8 @@ const point = { ballot: 3, version: 300 };
 const put = { type: 'put', key: b('a'), value: b('1'), expiresMs: 5_000 } as const;
 const operations = [put, asInternal({ type: 'del', key: b('b') } as const)];
 const large = { type: 'blob', key: b('c'), value: b('manifest') } as const;
-const untracked = {
-  keys: [{ key: b('a'), version: 200 }],
-  ranges: [{ span, version: 201 }],
-  tracked: null,
-};
-const tracked = { keys: [], ranges: [], tracked: { ...point, keys: ['a'], spans: [span] } };
+const untracked = { tracked: null };
+const tracked = { tracked: { ...point, keys: ['a'], spans: [span] } };
 const part = { reads: { ...tracked, expiresMs: 7 }, operations, ticket: 6 };
 const fragment = { blob: 200, stripe: 1, number: 2 };
 const fence = { group: 1, ballot: 3 };

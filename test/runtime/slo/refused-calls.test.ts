@@ -158,7 +158,7 @@ test('a node counts each of many puts once, although its session repeats them', 
 
 test('a commit counts unless its router repeats it, or counts it as given up', async () => {
   const operations = [{ type: 'del', key: bytes('k') }] as const;
-  const reads = { keys: [], ranges: [], tracked: null };
+  const reads = { tracked: null };
   const commit = { parts: [{ shard: 1, reads, operations, ticket: null }] };
   const cases: [ErrorCode | null, calls: number, failed: number][] = [
     [null, 1, 0],

@@ -76,9 +76,7 @@ test('a slow commit names a key of its user', async () => {
   const { calls, clock, monitor } = monitored();
   const keys = [Buffer.concat([transactionKeysStart, Buffer.from('receipt')]), Buffer.from('cart')];
   const operations = keys.map((key) => ({ type: 'put', key, value: key }) as const);
-  const parts = [
-    { shard: 1, operations, reads: { keys: [], ranges: [], tracked: null }, ticket: null },
-  ];
+  const parts = [{ shard: 1, operations, reads: { tracked: null }, ticket: null }];
   await timedCommit(calls, { parts }, async () => {
     clock.advance(5_000);
     return null;

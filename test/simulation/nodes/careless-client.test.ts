@@ -13,7 +13,7 @@ import { DirectedCluster } from './directed-cluster.js';
 
 const denied = 'THEMIS_PERMISSION_DENIED';
 const reserved = (name: string) => Buffer.concat([reservedKeysStart, Buffer.from(name)]);
-const reads = { keys: [], ranges: [], tracked: null };
+const reads = { tracked: null };
 const strayPart = { home: 99, reads, operations: [], ticket: null };
 const junkKeys = [
   ...['territory', 'transaction/a', 'version-floor', 'version-runs', 'writer-ballot', 'unknown'],

@@ -276,7 +276,7 @@ test('a command waits for the lock of a prepared transaction, and then sees its 
     const operations = ['count', 'key'].map((key) => {
       return { type: 'put', key: Buffer.from(key), value: Buffer.from('10') } as const;
     });
-    const reads = { keys: [], ranges: [], tracked: null };
+    const reads = { tracked: null };
     cluster.wait(commits.prepare('locking', { home: null, reads, operations, ticket: null }));
     const calls = Promise.all([db.increment('count'), outcomeOf(db.put('key', '', ifAbsent))]);
     cluster.pass(200);

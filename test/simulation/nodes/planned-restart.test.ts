@@ -119,7 +119,7 @@ test('a put whose answer is lost takes effect once', () =>
 test('a commit that arrives under a later ballot is refused, so a "no" of the log is final', () =>
   DirectedCluster.with(1, (cluster) => {
     const { leader } = must(cluster.client.store, 'it is connected').routeTo(1);
-    const part = { shard: 1, reads: { keys: [], ranges: [], tracked: null }, ticket: null };
+    const part = { shard: 1, reads: { tracked: null }, ticket: null };
     const parts = [{ ...part, operations: [{ type: 'del', key: Buffer.from('a') }] } as const];
     const late = { name: 'late', protocol: 'two-phase', parts, ballot: 1 } as const;
     const sent = leader.call(({ coordinator }) => must(coordinator, 'it is remote').commit(late));

@@ -6,7 +6,7 @@ import {
   type ShardCommits,
   type TransactionShard,
   trackedRead,
-  whileUnchanged,
+  unchangedCheck,
 } from '../../../protocols/transaction/index.js';
 
 export interface ReplicaCommitsDeps {
@@ -33,7 +33,7 @@ export function replicaCommits(deps: ReplicaCommitsDeps): ShardCommits {
     checkReads: (reads) =>
       atLeader(async () => {
         const own = ownShard();
-        await whileUnchanged(own, reads, async (check) => check());
+        unchangedCheck(own, reads)();
         await Promise.all([own.whenCommitted(reads.tracked?.version ?? 0), own.confirm()]);
       }),
     prepare: (name, request) => atLeader(() => prepare(ownShard, name, request)),
@@ -66,15 +66,15 @@ async function prepare(
   const keys = lockedKeysOf(request);
   const { participant, locks } = shard;
   if (home !== null) {
-    return whileUnchanged(shard, reads, (check) => {
-      return participant.prepare(transaction, { home, keys, operations }, check);
-    });
+    return participant.prepare(
+      transaction,
+      { home, keys, operations },
+      unchangedCheck(shard, reads),
+    );
   }
   // Waits, because a retry would meet the same locks. Shards are locked in a fixed order.
   const free = locks.whenFree(keys);
   if (free !== null) await free;
-  await whileUnchanged(ownShard(), reads, async (check) => {
-    check();
-    participant.lock(transaction, { keys, operations });
-  });
+  unchangedCheck(ownShard(), reads)();
+  participant.lock(transaction, { keys, operations });
 }

@@ -100,12 +100,8 @@ function keyAndSpanTargets({ keys, spans }: Reads): CallTarget[] {
   return [...Array.from(keys, (name) => readTarget(keyOf(name))), ...spans.map(spanTarget)];
 }
 
-function readTargets({ keys, ranges, tracked }: VersionedReads): CallTarget[] {
-  return [
-    ...keys.map(({ key }) => readTarget(key)),
-    ...ranges.map(({ span }) => spanTarget(span)),
-    ...(tracked === null ? [] : keyAndSpanTargets(tracked)),
-  ];
+function readTargets({ tracked }: VersionedReads): CallTarget[] {
+  return tracked === null ? [] : keyAndSpanTargets(tracked);
 }
 
 function partTargets({ reads, operations, ticket }: ShardPart): CallTarget[] {

@@ -83,30 +83,36 @@ export const turnKeys = fields<Reads>(keysAndSpans);
 /** Keys with the versions that a write expects; 0 for no value. */
 export const conditions = listOf(fields({ key: bytes, version: varint }));
 
-/** Reads that each name the version that they saw. */
-const untrackedFields = {
-  keys: conditions,
-  ranges: listOf(fields({ span: keySpan, version: varint })),
-};
+/** A message of reads begins with two lists that are always empty. */
+function afterEmptyLists(codec: Codec<VersionedReads>): Codec<VersionedReads> {
+  return {
+    write: (body, value) => {
+      body.varint(0);
+      body.varint(0);
+      codec.write(body, value);
+    },
+    read: (body) => {
+      body.check(body.varint() === 0 && body.varint() === 0, 'its reads are not tracked');
+      return codec.read(body);
+    },
+  };
+}
 
-/** The reads that a leader must validate. All `tracked` reads are of one ballot and version. */
-export const reads = fields<VersionedReads>({
-  ...untrackedFields,
-  tracked: orNull(fields({ ballot: varint, version: varint, ...keysAndSpans })),
-  expiresMs: expiry,
-});
+/** The reads that a leader must validate. All are of one ballot and version. */
+export const reads = afterEmptyLists(
+  fields<VersionedReads>({
+    tracked: orNull(fields({ ballot: varint, version: varint, ...keysAndSpans })),
+    expiresMs: expiry,
+  }),
+);
 
 /** A field that is not on the wire, and always reads as `value`. */
 function absent<T>(value: T): Codec<T> {
   return { write: () => undefined, read: () => value };
 }
 
-/** Reads in the calls of `earlierCommits`. */
-export const untrackedReads = fields<VersionedReads>({
-  ...untrackedFields,
-  tracked: absent(null),
-  expiresMs: absent(undefined),
-});
+/** The calls of `earlierCommits` have no reads. */
+export const untrackedReads = afterEmptyLists(absent({ tracked: null }));
 
 /**
  * A prepared part outlives its call, and views of its operations would keep the whole frame in

@@ -55,12 +55,6 @@ export interface TrackedRead {
   readonly values: readonly ValueRead[];
 }
 
-/** A range that was read, as it was at this version of the shard. */
-export interface RangeRead {
-  readonly span: KeySpan;
-  readonly version: number;
-}
-
 /** Keys and ranges that were read at one ballot and version. */
 export interface ReadsAtPoint extends TrackedPoint {
   readonly keys: readonly string[];
@@ -69,8 +63,7 @@ export interface ReadsAtPoint extends TrackedPoint {
 
 /** A transaction's reads of one shard. */
 export interface VersionedReads {
-  readonly keys: readonly VersionRead[];
-  readonly ranges: readonly RangeRead[];
+  /** Null if it has read nothing there. */
   readonly tracked: ReadsAtPoint | null;
   /** Earliest expiry of the validated values in all shards. From then on the commit is refused. */
   readonly expiresMs?: number | undefined;
