@@ -112,7 +112,7 @@ const victims: Record<string, Victims> = {
 };
 
 /** The calls that a move makes, in their order. */
-const steps = ['read', 'append', 'drop'] as const;
+const steps = ['read', 'arrived', 'drop'] as const;
 
 /** Passes time until a node begins this call, and returns the nodes of that move so far. */
 function untilStep(watch: FragmentWatch, wanted: (typeof steps)[number]) {
@@ -126,11 +126,11 @@ function untilStep(watch: FragmentWatch, wanted: (typeof steps)[number]) {
     });
   }
   try {
-    watch.until(`a ${wanted}`, () => nodes.has(wanted));
+    watch.until(`the call ${wanted}`, () => nodes.has(wanted));
   } finally {
     Object.assign(prototype, originals);
   }
-  return { from: nodes.get('drop') ?? nodes.get('read') ?? 1, to: nodes.get('append') ?? 4 };
+  return { from: nodes.get('drop') ?? nodes.get('read') ?? 1, to: nodes.get('arrived') ?? 4 };
 }
 
 for (const [name, victimsOf] of Object.entries(victims)) {
@@ -142,7 +142,7 @@ for (const [name, victimsOf] of Object.entries(victims)) {
       cluster.addMachine();
       for (const step of steps) {
         const move = untilStep(watch, step);
-        if (step === 'append') watch.pass(3 * random.float());
+        if (step === 'arrived') watch.pass(3 * random.float());
         const stopped = victimsOf(cluster, move);
         for (const machine of stopped) machine.end('power');
         watch.pass(random.below(3_000));

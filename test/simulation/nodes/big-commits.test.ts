@@ -99,11 +99,14 @@ for (const [protocol, compression, least, most] of [
 
 /** Writes so much to each shard that the prepares leave the journals and the memory. */
 function pushOut(cluster: DirectedCluster, rounds: number): void {
-  for (let round = 0; round < rounds; round++) {
+  const write = (round: number): void => {
     const puts = keys.map((key) => cluster.db.put(`other ${key}`, `${round}`.padEnd(KiB)));
     cluster.wait(Promise.all(puts));
-  }
+  };
+  for (let round = 0; round < rounds; round++) write(round);
   cluster.wait(must(cluster.client.store, 'it is connected').takeSnapshot());
+  // Entries leave the memory at an apply.
+  write(rounds);
 }
 
 function followerOf(cluster: DirectedCluster): SimMachine {

@@ -322,12 +322,16 @@ function dropSettled(deps: GroupBuffersDeps, batchBytes: number): void {
   const replica = deps.node.runningReplica(deps.group);
   // A snapshot ends by looking up its last entry, which would take a search of the log on disk.
   if (replica === undefined || deps.isTakingSnapshot()) return;
-  const hasJournal = replica.nameAt(replica.journalBase) !== null;
-  if (hasJournal && replica.memoryBytes <= limits.linkingRebaseBytes) return;
   const bytesMax = limits.settledEntriesBytes + batchBytes;
   if (replica.memoryBytes <= bytesMax) return;
-  const { appliedIndex } = deps.state.client;
-  const index = Math.min(appliedIndex, deps.changes.wantedAfter, storedByAll(replica, deps.node));
+  const { journalBase, firstIndex, memoryBytes } = replica;
+  const keepsJournal = firstIndex <= journalBase + 1 && memoryBytes <= limits.linkingRebaseBytes;
+  const index = Math.min(
+    keepsJournal ? journalBase : Infinity,
+    deps.state.client.appliedIndex,
+    deps.changes.wantedAfter,
+    storedByAll(replica, deps.node),
+  );
   replica.trim(index, bytesMax);
 }
 

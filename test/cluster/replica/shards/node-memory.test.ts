@@ -113,7 +113,7 @@ const settling: [string, Partial<typeof busyLeader>, number][] = [
   ['a group without a leader keeps its entries', { leader: null }, 0],
   ['entries stay until an archive has read them', { wantedAfter: 4 }, 4],
   ['entries stay during a snapshot', { isTakingSnapshot: true }, 0],
-  ['a journal stays while it can be rewritten', { hasJournal: true, memoryBytes: MiB }, 0],
+  ['a journal stays while it can be rewritten', { hasJournal: true, memoryBytes: MiB }, 3],
   ['a longer journal goes', { hasJournal: true }, 7],
   ['a part of a journal goes, however short', { memoryBytes: MiB }, 7],
 ];
@@ -125,7 +125,8 @@ for (const [name, change, expected] of settling) {
     const replica = {
       ...it,
       membership: { members: [{ node: 1 }, { node: 2 }] },
-      nameAt: () => (it.hasJournal ? {} : null),
+      journalBase: 3,
+      firstIndex: it.hasJournal ? 1 : 5,
       storedBy: (node: number) => (node === 1 ? 9 : 7),
       trim: (index: number) => (droppedUpTo = index),
     };
