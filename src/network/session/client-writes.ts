@@ -1,73 +1,100 @@
 /**
- * The reserved keys that a client may write, whatever its roles. Nodes read these records without
- * a check, so one wrong record could stop a shard. A key without a row belongs to the nodes.
+ * The reserved keys that a client may write, whatever its roles. Nodes and other clients read these
+ * records without a check, so one wrong record could stop a shard. A key without a row belongs to
+ * the nodes.
  */
-import { isLeaseKey, leaseRecordKeys } from '../../protocols/leases/index.js';
+
+import { isSagaRecord } from '../../protocols/saga/index.js';
 import { receiptKey, transactionOf } from '../../protocols/transaction/index.js';
-import { bufferOf, compareBytes, printableText, ThemisError } from '../../runtime/base/index.js';
-import type { BodyReader } from '../../runtime/codec/index.js';
 import {
-  historyKeysStart,
+  bufferOf,
+  compareBytes,
+  latin1,
+  printableText,
+  ThemisError,
+} from '../../runtime/base/index.js';
+import {
+  type BodyReader,
+  hasFields,
+  isBetween,
+  isCount,
+  isJsonOf,
+  isListOf,
+  isOptional,
+  isText,
+} from '../../runtime/codec/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
   isFloorRecord,
   isReserved,
   isUserScan,
-  localKeysStart,
-  requestKeysStart,
   reservedKeysStart,
-  sagaKeysStart,
-  versionFloorKey,
 } from '../../storage/state/index.js';
-import { restoreKey } from '../../store/contract/index.js';
 import type { CallTarget } from './calls/arguments.js';
 import { type SessionMethod, targetsOf } from './calls/table.js';
 
 interface ReservedRecord {
-  readonly has: (key: Uint8Array) => boolean;
-  readonly mayPut: (value: Uint8Array) => boolean;
-  readonly mayDelete: boolean;
+  /** Matches the key after `reservedKeysStart`. */
+  readonly name: RegExp;
+  readonly isValid: (value: Uint8Array) => boolean;
+  /** A put is valid only in one call with a put of such a key. */
+  readonly beside?: RegExp;
+  /** It is neither deleted nor given a TTL. */
+  readonly isPermanent?: true;
 }
 
-const is = (own: Uint8Array) => (key: Uint8Array) => compareBytes(key, own) === 0;
-const below = (prefix: Uint8Array) => (key: Uint8Array) => {
-  return compareBytes(key.subarray(0, prefix.length), prefix) === 0;
-};
-const local = (name: string) => Buffer.concat([localKeysStart, Buffer.from(name)]);
-const anything = () => true;
-
-function json(isValid: (record: Record<string, unknown>) => boolean): ReservedRecord['mayPut'] {
-  return (value) => {
-    try {
-      const record = JSON.parse(bufferOf(value).toString());
-      return typeof record === 'object' && record !== null && isValid(record);
-    } catch (error) {
-      if (error instanceof SyntaxError) return false;
-      throw error;
-    }
-  };
-}
-
-const isLease = json(({ held, waiters }) => typeof held === 'object' && Array.isArray(waiters));
-const isRestore = json(({ startedMs, fences = [] }) => {
-  return Number.isFinite(new Date(startedMs as number).getTime()) && Array.isArray(fences);
+const matches = (form: RegExp) => (value: Uint8Array) => form.test(latin1(value));
+const isTime = isBetween(0, 8.64e15);
+const leftMs = isBetween(0, limits.leaseTtlMsMax);
+const isLease = hasFields({
+  monotonicMs: Number.isFinite,
+  wallMs: Number.isFinite,
+  held: (held) => held === null || isTenure(held),
+  waiters: isListOf(hasFields({ id: isText, leftMs })),
 });
-const isLineage = json(({ stores }) => Array.isArray(stores));
-const isHistory = json(({ points, branch }) => Array.isArray(points) || typeof branch === 'string');
+const isTenure = hasFields({ id: isText, token: isCount, holder: isText, ttlMs: leftMs, leftMs });
+const isRestore = hasFields({
+  source: isText,
+  startedMs: isTime,
+  fences: (fences = []) => isListOf(Number.isSafeInteger)(fences),
+});
+const isImport = hasFields({ lines: isCount, digest: isText });
+const isAncestor = hasFields({
+  id: isText,
+  position: (position) => position === null || isListOf(isCount)(position),
+  runs: isOptional(isListOf(isOptional(isText))),
+});
+const isLineage = hasFields({ stores: isListOf(isAncestor), loss: isOptional(isText) });
+const sums = isListOf(isCount);
+const isPoint = hasFields({ upTo: isCount, written: isCount, writes: sums, upkeep: sums });
+const isHistory = hasFields({ segment: isCount, points: isListOf(isPoint) });
+const isBranch = hasFields({
+  // The name becomes a path in the archive.
+  branch: (name) => typeof name === 'string' && /^(main|[0-9a-f]{12})$/.test(name),
+  replaces: isOptional((ends) => Object.values(ends as object).every(isText)),
+  timeMs: isOptional(isTime),
+  rolledBackToMs: isOptional(isTime),
+  retentionMs: isOptional(isBetween(0, Number.MAX_SAFE_INTEGER)),
+  points: isOptional(isListOf(hasFields({ group: isCount, history: isPoint }))),
+});
+const restore = /^local\/restore$/;
+const restoreFence = /^local\/restore\/\d+$/;
 
-/** The first row that has a key applies. */
 const clientRecords: readonly ReservedRecord[] = [
-  // A stored receipt would be taken for the record of a transaction.
-  { has: isReceipt, mayPut: () => false, mayDelete: true },
-  { has: below(sagaKeysStart), mayPut: anything, mayDelete: true },
-  { has: below(leaseRecordKeys.gte as Uint8Array), mayPut: isLease, mayDelete: true },
-  { has: isLeaseKey, mayPut: anything, mayDelete: true },
+  { name: /^saga\/(open|ended)\//, isValid: isSagaRecord },
+  { name: /^lease\/f\{/, isValid: matches(/^\d{1,16}$/) },
   // Restores and imports write the others.
-  { has: below(requestKeysStart), mayPut: anything, mayDelete: true },
-  { has: is(restoreKey), mayPut: isRestore, mayDelete: true },
-  { has: below(local('restore/')), mayPut: anything, mayDelete: true },
-  { has: is(local('import')), mayPut: json(anything), mayDelete: true },
-  { has: is(local('lineage')), mayPut: isLineage, mayDelete: false },
-  { has: is(versionFloorKey), mayPut: isFloorRecord, mayDelete: false },
-  { has: below(historyKeysStart), mayPut: isHistory, mayDelete: false },
+  { name: /^lease\/r\{/, isValid: isJsonOf(isLease) },
+  { name: /^request\/\{/, isValid: matches(/^(.{32}|(commit|increment) .* [-\d,]*)$/s) },
+  { name: restore, isValid: isJsonOf(isRestore) },
+  { name: restoreFence, isValid: matches(/^[\w-]{1,64}$/) },
+  // A gate closes its shard, and only the record of the restore leads to its deletion.
+  { name: /^local\/restore\/-\d+$/, isValid: matches(/^$/), beside: restore },
+  { name: /^version-floor$/, isValid: isFloorRecord, beside: restoreFence, isPermanent: true },
+  { name: /^local\/import$/, isValid: isJsonOf(isImport) },
+  { name: /^local\/lineage$/, isValid: isJsonOf(isLineage), isPermanent: true },
+  { name: /^write-history\/[\w-]+\/\d+$/, isValid: isJsonOf(isHistory), isPermanent: true },
+  { name: /^write-history\/[\w-]+\/branch$/, isValid: isJsonOf(isBranch), isPermanent: true },
 ];
 
 function isReceipt(key: Uint8Array): boolean {
@@ -92,16 +119,27 @@ export function checkClientCall(method: SessionMethod & { name: string }, body: 
 
 /** Throws THEMIS_PERMISSION_DENIED for a write that the table does not allow. */
 export function checkClientTargets(targets: readonly CallTarget[]): void {
-  for (const target of targets) {
-    if (target.kind === 'range' && target.use !== 'read' && !isUserScan(target.range)) {
-      throw refusal('A client may not clear the keys that Themis reserves');
+  if (targets.some((one) => one.kind === 'range' && one.use !== 'read' && !isUserScan(one.range))) {
+    throw refusal('A client may not clear the keys that Themis reserves');
+  }
+  const writes = targets.flatMap((one) => {
+    if (one.kind !== 'key' || one.use === 'read' || !isReserved(one.key)) return [];
+    return { ...one, name: latin1(one.key.subarray(reservedKeysStart.length)) };
+  });
+  const arePut = new Map<RegExp, boolean>();
+  const isPut = (form: RegExp) => writes.some(({ name, value }) => value && form.test(name));
+  for (const { key, name, use, value, expiresMs } of writes) {
+    // A stored receipt would be taken for the record of a transaction, so it has no row.
+    if (use === 'delete' && isReceipt(key)) continue;
+    const row = clientRecords.find((one) => one.name.test(name));
+    const isEnding = use === 'delete' || expiresMs !== undefined;
+    if (row !== undefined && !(isEnding && row.isPermanent)) {
+      if (use === 'delete') continue;
+      const isAlone = row.beside !== undefined && !arePut.getOrInsertComputed(row.beside, isPut);
+      if (value !== undefined && row.isValid(value) && !isAlone) continue;
     }
-    if (target.kind !== 'key' || target.use === 'read' || !isReserved(target.key)) continue;
-    const { key, use, value } = target;
-    const row = clientRecords.find(({ has }) => has(key));
-    if (use === 'delete' ? row?.mayDelete : value !== undefined && row?.mayPut(value)) continue;
-    const name = printableText(key.subarray(reservedKeysStart.length, 64));
-    throw refusal(`A client may not make this write to the reserved key "${name}"`);
+    const shown = printableText(key.subarray(reservedKeysStart.length, 64));
+    throw refusal(`A client may not make this write to the reserved key "${shown}"`);
   }
 }
 

@@ -195,7 +195,7 @@ export class LeaseArbiter implements LeaseArbitration {
     const record = JSON.parse(bytes.toString()) as LeaseRecord;
     const isOwn = record.arbiter === this.#id;
     let ageMs = 0;
-    if (isOwn) ageMs = nowMs - record.monotonicMs;
+    if (isOwn) ageMs = Math.max(0, nowMs - record.monotonicMs);
     // Sole process: the holder exited with the record's writer, so a wrong wall clock is harmless.
     else if (term === undefined) ageMs = Math.max(0, clock.wallMs() - record.wallMs);
     else if (version <= term.version) ageMs = nowMs - term.sinceMs;

@@ -11,7 +11,7 @@
  * - A process without the record's current fencing token (`turn`) changes nothing.
  * - A saga stays open until it is completed or compensated.
  *
- * May import: base, config, io, telemetry.
+ * May import: base, codec, config, io, telemetry.
  */
 export type {
   CompensationContext,
@@ -24,6 +24,12 @@ export type {
 export { addSagaCounts, ReportedSagas } from './saga-counts.js';
 export type { SagaDatabase, SagaRecords } from './saga-database.js';
 export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.js';
-export { type Direction, openPrefix, type SagaState, type ThrownError } from './saga-record.js';
+export {
+  type Direction,
+  isSagaRecord,
+  openPrefix,
+  type SagaState,
+  type ThrownError,
+} from './saga-record.js';
 export { openSagas, type SagaStatus } from './saga-status.js';
 export { Sagas } from './sagas.js';

@@ -1,5 +1,13 @@
 /** The durable record of a saga, as JSON: everything that another process needs to resume it. */
 import { bufferOf, checkLosslessJson, invalid, KiB, must } from '../../runtime/base/index.js';
+import {
+  hasFields,
+  isBetween,
+  isCount,
+  isJsonOf,
+  isListOf,
+  isText,
+} from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 
 export type Direction = 'running' | 'compensating';
@@ -94,6 +102,20 @@ export function encodeRecord(record: SagaRecord, change: 'data' | 'notes'): Buff
       'large values under keys of their own, and pass the keys.',
   );
 }
+
+/** Whether the fields are there that a process reads of every saga, also of one that it does not run. */
+export const isSagaRecord = isJsonOf(
+  hasFields({
+    id: isText,
+    name: isText,
+    steps: isListOf(isText),
+    state: hasFields({ kind: isText, step: (step = 0) => isCount(step) }),
+    turn: isCount,
+    runner: isText,
+    beats: isCount,
+    begunMs: isBetween(0, 8.64e15),
+  }),
+);
 
 export function decodeRecord(bytes: Uint8Array): SagaRecord {
   const record: SagaRecord | null = JSON.parse(bufferOf(bytes).toString());

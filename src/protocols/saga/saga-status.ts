@@ -3,7 +3,15 @@
 import { ThemisError } from '../../runtime/base/index.js';
 import { isCalled } from './protocol.js';
 import type { SagaDatabase } from './saga-database.js';
-import { decodeRecord, openPrefix, type SagaRecord, type SagaState } from './saga-record.js';
+import {
+  decodeRecord,
+  isSagaRecord,
+  newRecord,
+  noRunner,
+  openPrefix,
+  type SagaRecord,
+  type SagaState,
+} from './saga-record.js';
 import { RestoredError } from './step-failure.js';
 
 export interface SagaStatus {
@@ -26,6 +34,12 @@ export interface SagaStatus {
   readonly begunMs: number;
 }
 
+/** In a sublevel, records are user data to the nodes. Junk there must not hide other sagas. */
+const unreadable: SagaRecord = {
+  ...newRecord({ id: '?', name: '?', input: null, steps: [], runner: noRunner, begunMs: 0 }),
+  state: { kind: 'parked', direction: 'running', step: 0, error: 'its record is not a saga' },
+};
+
 /** The unfinished sagas, up to `limit`. */
 export async function openSagas(
   database: Pick<SagaDatabase<never>, 'list'>,
@@ -33,7 +47,8 @@ export async function openSagas(
 ): Promise<SagaStatus[]> {
   const found: SagaStatus[] = [];
   for await (const bytes of database.list(openPrefix)) {
-    if (found.push(statusOf(decodeRecord(bytes))) >= limit) break;
+    const record = isSagaRecord(bytes) ? decodeRecord(bytes) : unreadable;
+    if (found.push(statusOf(record)) >= limit) break;
   }
   return found;
 }

@@ -3,6 +3,7 @@
  *
  *   body-writer   writes numbers and bytes in sequence
  *   codec         pairs of a writer and a reader, and their composition
+ *   shape         checks of JSON
  *
  * May import: base.
  */
@@ -26,3 +27,4 @@ export {
   varint,
   varintOrNull,
 } from './codec.js';
+export { hasFields, isBetween, isCount, isJsonOf, isListOf, isOptional, isText } from './shape.js';

@@ -45,6 +45,7 @@ export type CallTarget =
       readonly key: Uint8Array;
       readonly use?: 'read' | 'delete';
       readonly value?: Uint8Array;
+      readonly expiresMs?: number | undefined;
     }
   /** `{}` is all keys. Only a span has a `use`; it includes the end of the range that was read. */
   | { readonly kind: 'range'; readonly range: KeyRange; readonly use?: 'read' }
@@ -91,8 +92,11 @@ function named(kind: SharedKind, name: unknown): CallTarget[] {
 export function operationTargets(operations: readonly WriteOperation[]): CallTarget[] {
   return operations.flatMap((one): CallTarget[] => {
     if (one.type === 'del') return [deleteTarget(one.key)];
-    const { type, key, value } = one;
-    return [{ kind: 'key', key, value }, ...named('manifest', type === 'blob' ? value : null)];
+    const { type, key, value, expiresMs } = one;
+    return [
+      { kind: 'key', key, value, expiresMs },
+      ...named('manifest', type === 'blob' ? value : null),
+    ];
   });
 }
 

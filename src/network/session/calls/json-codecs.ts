@@ -1,7 +1,7 @@
 /** Arguments in JSON whose handlers rely on their shape. */
 import type { PartsWanted } from '../../../protocols/transaction/index.js';
 import { malformed } from '../../../runtime/base/index.js';
-import { type Codec, json } from '../../../runtime/codec/index.js';
+import { type Codec, isCount, json } from '../../../runtime/codec/index.js';
 import type { ComparisonRequest } from '../../../store/contract/index.js';
 
 type SentFields = Readonly<Record<string, unknown>>;
@@ -17,8 +17,6 @@ function checkedJson<T>(what: string, isValid: (sent: SentFields) => boolean): C
     },
   };
 }
-
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
 
 export const partsWanted = checkedJson<PartsWanted>('The request for transactions', (sent) => {
   return 'id' in sent ? typeof sent['id'] === 'string' : isCount(sent['after']);
