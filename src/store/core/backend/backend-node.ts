@@ -191,7 +191,8 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     },
     startState: (serve, shared, listener, renew) => {
       const start = (next: StateServe) => states.start(next, shared, listener, isLight === true);
-      return startState(serve, shared.stateControl, start, listener, renew);
+      const lane = disk.lane('writes of tables');
+      return startState(serve, shared.stateControl, start, listener, renew, lane);
     },
     compute: async (task, argument, report) => {
       const ofOpen = states.run({ task, argument }, isLight === true);

@@ -1,4 +1,5 @@
 /** Starts the loop of a state, and starts it again on another LevelDB when its own has failed. */
+import type { DiskLane } from '../../../runtime/io/index.js';
 import type { StateControl } from '../../../storage/state/index.js';
 import {
   type RestartState,
@@ -16,6 +17,7 @@ export async function startState(
   start: (serve: StateServe) => Promise<StateDriver>,
   listener: StateListener,
   renew?: RenewState,
+  lane?: DiskLane,
 ): Promise<StateClient> {
   const restart: RestartState | null =
     renew === undefined
@@ -25,5 +27,5 @@ export async function startState(
           control.clearFailure();
           return start({ ...serve, ...renewed });
         };
-  return new StateClient(control, await start(serve), serve.lastIndex, listener, restart);
+  return new StateClient(control, await start(serve), serve.lastIndex, listener, restart, lane);
 }

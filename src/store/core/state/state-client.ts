@@ -5,6 +5,7 @@
 
 import { assert, isThemisError, ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { DiskLane } from '../../../runtime/io/index.js';
 import { isTransient, keepProcessAlive, queueMicrotask } from '../../../runtime/io/index.js';
 import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import { isStateBroken } from '../../../storage/tables/index.js';
@@ -64,6 +65,8 @@ export class StateClient {
   #driver: StateDriver;
   readonly #listener: StateListener;
   readonly #restart: RestartState | null;
+  readonly #lane: DiskLane | undefined;
+  #endWait: (() => void) | undefined;
   readonly #waiters: AppliedWaiter[] = [];
   readonly #syncs = new Map<number, AppliedWaiter>();
   /** The reject functions of the pending `unlessStalled` calls. */
@@ -88,14 +91,19 @@ export class StateClient {
   /** The newest commit that arrived during `pause`. */
   #next: { readonly position: number; readonly index: number } | null = null;
 
-  /** `committedIndex` is the end of the log, which the state may not have applied yet. */
+  /**
+   * `committedIndex` is the end of the log, which the state may not have applied yet. `lane` times
+   * the waits for the loop, which a hung flush, compaction or sync of the tables stops.
+   */
   constructor(
     control: StateControl,
     driver: StateDriver,
     committedIndex: number,
     listener: StateListener,
     restart: RestartState | null = null,
+    lane?: DiskLane,
   ) {
+    this.#lane = lane;
     this.#control = control;
     this.#listener = listener;
     this.#restart = restart;
@@ -285,6 +293,7 @@ export class StateClient {
   async close(): Promise<void> {
     await this.stopWaiting();
     this.#isClosed = true;
+    this.#endWait?.();
     this.release();
     this.#control.requestStop();
     this.#driver.wake();
@@ -302,6 +311,7 @@ export class StateClient {
       queueMicrotask(() => this.#changed());
       return;
     }
+    if (!this.isStalled && !this.#isClosed) this.#endWait = this.#lane?.begin(true);
     this.#driver.watch(seen, () => this.#changed());
   }
 
@@ -313,6 +323,7 @@ export class StateClient {
   }
 
   #changed(): void {
+    this.#endWait?.();
     this.#watching = false;
     if (this.#control.failed) {
       // Stay in `watching`, so that a commit during the restart does not handle this failure again.

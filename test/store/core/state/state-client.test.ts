@@ -3,11 +3,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, ThemisError } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
+import { DiskMeter } from '../../../../src/runtime/io/index.js';
 import { StateControl } from '../../../../src/storage/state/index.js';
 import { unitBytes } from '../../../../src/storage/wal/index.js';
 import { StateClient, type StateDriver } from '../../../../src/store/core/state/state-client.js';
 import { stateListenerOf } from '../../../../src/store/core/store.js';
 import { turns } from '../../../api/database/thread-played.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
 /** The state's loop, played by the test: `tell` says that the shared words changed. */
 class DriverPlayed implements StateDriver {
@@ -68,6 +70,29 @@ function outcome(work: Promise<unknown>): Promise<unknown> {
     (error: unknown) => (isThemisError(error) ? error.code : error),
   );
 }
+
+test('a loop that makes no progress is a hung disk, unless it waits for space or is closed', async () => {
+  const clock = new ManualClock();
+  const disk = new DiskMeter(memoryTimers(clock));
+  const [control, driver] = [new StateControl(), new DriverPlayed()];
+  control.reset(0, 10);
+  const client = new StateClient(control, driver, 10, unheard, null, disk.lane('writes'));
+  const later = () => {
+    const ticks = (limits.hungCallMs + limits.slowDiskMs) / limits.diskTickMs;
+    for (let tick = 0; tick < ticks; tick++) clock.advance(limits.diskTickMs);
+    return disk.trouble?.state ?? 'ok';
+  };
+  const stalled = (isStalled: boolean) => {
+    control.publishStalled(isStalled);
+    driver.tell();
+    return later();
+  };
+  assert.is(later(), 'ok');
+  client.commit(8, 11);
+  assert.equal([later(), stalled(true), stalled(false)], ['hung', 'ok', 'hung']);
+  await client.close();
+  assert.is(later(), 'ok');
+});
 
 test('little that is committed may wait for more; much of it, or large values, may not', () => {
   const bytes = limits.applyEagerBytes / unitBytes;
