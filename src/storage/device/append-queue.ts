@@ -210,12 +210,15 @@ export class AppendQueue {
   /** The fragments at the head of the queue that one call writes. */
   #takeGroup(volume: Volume): AppendJob[] {
     const group: AppendJob[] = [];
-    let bytes = 0;
+    let [bytes, low, high] = [0, Number.POSITIVE_INFINITY, 0];
     for (const job of this.#jobs) {
       if (job.kind !== 'append' || group.length === limits.groupFragmentsMax) break;
+      [low, high] = [Math.min(low, job.offset), Math.max(high, job.offset)];
       const isFirst = group.length === 0;
       const fits = volume.end + bytes + job.bytes <= volume.fileBytes;
-      const isSmall = bytes + job.bytes <= limits.groupBytesMax;
+      // At a hung device, the group keeps the slots of its stripes. Other writes need the rest.
+      const isSmall =
+        bytes + job.bytes <= limits.groupBytesMax && 3 * (high - low) <= job.memory.length;
       const isSameMemory = group[0] === undefined || group[0].memory === job.memory;
       if (!isFirst && !(fits && isSmall && isSameMemory && job.isWanted?.() !== false)) break;
       group.push(job);

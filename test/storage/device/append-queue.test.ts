@@ -91,6 +91,20 @@ function appendOf(
   return { kind: 'append', name, memory, offset: 0, bytes, done: (error) => void done(error) };
 }
 
+test('a group spans a third of its memory at most, which is all that a hung device keeps', async () => {
+  const one = rig();
+  for (const [blob, eighths] of [3, 2, 4, 5, 7, 0].entries()) {
+    const offset = (eighths * memoryOf.length) / 8;
+    one.queue.push({ ...appendOf(blob + 1, 4096, memoryOf, one.told), offset });
+  }
+  await one.queue.idle();
+  const groups = one.events.flatMap((event) => /^indexed ([\d, ]+?) [a-z]/.exec(event)?.[1] ?? []);
+  assert.equal(
+    groups.map((blobs) => blobs.replace(/\D/g, '')),
+    ['123', '45', '6'],
+  );
+});
+
 test('what comes while a group is written is the next group', async () => {
   const one = rig();
   let open = (): void => undefined;
