@@ -30,6 +30,8 @@ export class RangeExchange {
   readonly #asked = new Map<number, (answer: RangeAnswer | null) => void>();
   readonly #reading = new Set<number>();
   #queries = 0;
+  /** A page that comes late is dropped and read again, so the wait must grow to fit a slow disk. */
+  #pageWaitMs: number = limits.rangePageWaitMs;
 
   constructor(deps: RangeExchangeDeps) {
     this.#deps = deps;
@@ -44,8 +46,13 @@ export class RangeExchange {
     const answer = new Promise<RangeAnswer | null>((resolve) => this.#asked.set(id, resolve));
     const body = bodyOf((writer) => rangeQueryCodec.write(writer, query));
     this.#send(to, { type: 'rangeQuery', id, body });
-    const waitMs = query.kind === 'page' ? limits.rangePageWaitMs : limits.rangeSurveyMsMax;
-    return within(backend.timers, waitMs, answer, () => null).finally(() => this.#asked.delete(id));
+    const waitMs = query.kind === 'page' ? this.#pageWaitMs : limits.rangeSurveyMsMax;
+    const late = (): null => {
+      const isSlow = query.kind === 'page' && node().isRunning && node().hears(to);
+      if (isSlow) this.#pageWaitMs = Math.min(2 * waitMs, limits.copyKeptMs);
+      return null;
+    };
+    return within(backend.timers, waitMs, answer, late).finally(() => this.#asked.delete(id));
   }
 
   /** Whether a peer has an open state without ranges in doubt. */

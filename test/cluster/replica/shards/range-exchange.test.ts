@@ -12,7 +12,8 @@ import {
 import type { ShardReplica } from '../../../../src/cluster/replica/shards/shard-replica.js';
 import { bufferOf } from '../../../../src/runtime/base/index.js';
 import { bodyOf, bodyReader } from '../../../../src/runtime/codec/index.js';
-import { ManualClock } from '../../../doubles/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
 type Backend = RangeExchangeDeps['backend'];
 type Pass = ReturnType<Backend['background']['begin']>;
@@ -67,6 +68,35 @@ test('one page is read for each peer at a time', async () => {
   const { answers, ask } = played();
   await Promise.all([ask(2, 'a', 'b'), ask(2, 'a', 'b'), ask(3, 'a', 'b')]);
   assert.equal(answers, ['2 busy', '2 page', '3 page']);
+});
+
+test('a peer whose pages take five times the first wait is awaited at the fourth attempt', async () => {
+  const clock = new ManualClock();
+  const timers = memoryTimers(clock);
+  const node = partOf<ReturnType<RangeExchangeDeps['node']>>({
+    isRunning: true,
+    boot: 1,
+    hears: () => true,
+    send: (to, message) => {
+      if (message.type !== 'rangeQuery') return;
+      const body = bodyOf((out) => rangeAnswerCodec.write(out, { kind: 'stateless' }));
+      const answer = () => exchange.received(to, { type: 'rangeAnswer', id: message.id, body });
+      timers.after(5 * limits.rangePageWaitMs, answer);
+    },
+  });
+  const backend = partOf<Backend>({ timers });
+  const exchange = new RangeExchange(partOf<RangeExchangeDeps>({ node: () => node, backend }));
+  const summary = { from: Buffer.of(), chunks: [] };
+  const areAnswered = [];
+  for (let attempt = 0; attempt < 4; attempt++) {
+    const answer = exchange.ask(2, { kind: 'page', index: 1, summary });
+    for (let step = 0; step < 5; step++) {
+      clock.advance(limits.rangePageWaitMs);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    areAnswered.push((await answer) !== null);
+  }
+  assert.equal(areAnswered, [false, false, false, true]);
 });
 
 test.run();
