@@ -57,6 +57,28 @@ export class ShardSpace implements StoreSpace {
     return { stateBytes, largeBytes: (await this.#large(isInside)).bytes };
   }
 
+  /**
+   * The `stateBytes` of `sizeOf` omit the memtable. Where that may hold most of the range, this adds
+   * up the entries instead, to the size of tables and memtable at most.
+   */
+  async withMemtable(start: Uint8Array, end: Uint8Array, stateBytes: number): Promise<number> {
+    const { store } = this.#deps.state;
+    const unflushedBytes = store.tables?.unflushedBytes() ?? limits.stateWriteBufferBytes;
+    if (stateBytes >= unflushedBytes) return stateBytes;
+    const iterator = store.iterate({ gte: toStoredKey(start), lt: toStoredKey(end) });
+    let bytes = 0;
+    try {
+      for (let isAtEnd = false; !isAtEnd && bytes < stateBytes + unflushedBytes;) {
+        const page = await iterator.nextv(limits.sliceKeys);
+        for (const [key, record] of page) bytes += key.length + record.length;
+        isAtEnd = page.length === 0;
+      }
+    } finally {
+      await iterator.close();
+    }
+    return Math.max(stateBytes, Math.min(bytes, stateBytes + unflushedBytes));
+  }
+
   /** The part of the bytes in the tables that lies before a key, from 0 to 1. */
   async partBefore(key: Uint8Array): Promise<number> {
     const { store } = this.#deps.state;

@@ -75,4 +75,14 @@ test('the largest sublevel takes no puts while a majority is short, and others g
   await eventually(() => blog.put('a', small));
 });
 
+test('the space of an application has the entries that are in no table yet', async () => {
+  const root = await cluster.connect('shop');
+  const shop = root.sublevel<string, Buffer>('shop', { valueEncoding: 'buffer' });
+  await Promise.all(Array.from({ length: 100 }, (_, at) => shop.put(`${at}`, randomBytes(KiB))));
+  await eventually(async () => {
+    const [{ bytes = 0 } = {}] = (await root.health()).applications ?? [];
+    assert.ok(bytes >= 300 * KiB && bytes < 360 * KiB, `${bytes} bytes on three nodes`);
+  });
+});
+
 test.run();

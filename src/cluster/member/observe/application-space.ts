@@ -73,10 +73,12 @@ async function bytesOf(engine: NodeEngine, sublevel: string): Promise<number> {
   let bytes = 0;
   for (const { group, voters } of engine.openGroups()) {
     const space = group === 0 ? undefined : engine.node.hosts[group]?.replica?.store.space;
+    if (space === undefined) continue;
     try {
-      const { stateBytes = 0, largeBytes = 0 } = (await space?.sizeOf(...bounds)) ?? {};
+      const { stateBytes, largeBytes } = await space.sizeOf(...bounds);
+      bytes += await space.withMemtable(...bounds, stateBytes);
       // Fragments are spread over all nodes, and each voter of a shard counts the same values.
-      bytes += stateBytes + Math.round(largeBytes / Math.max(1, voters.length));
+      bytes += Math.round(largeBytes / Math.max(1, voters.length));
     } catch (error) {
       // A replica that is closed or damaged has a finding of its own.
       if (!isThemisError(error)) throw error;
