@@ -29,8 +29,8 @@ export const placementBugs: readonly PlantedBug[] = [
     file: 'src/store/health/judge.js',
     find: 'hasFragments(cluster) && isUnsurveyed(cluster, groups)',
     replace: 'false',
-    test: 'test/store/health/judge.test.js',
-    expects: 'a cluster with large values is healthy only',
+    test: 'test/simulation/nodes/value-copies.test.js',
+    expects: 'the survey is slower than the new replicas',
   },
   {
     name: 'placement: a survey counts although it skips a lost node that has returned',

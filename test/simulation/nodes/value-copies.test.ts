@@ -5,8 +5,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.js';
-import { MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { Deferred, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import { ShardRepair } from '../../../src/storage/blob/shard-repair.js';
 import { DirectedCluster } from './directed-cluster.js';
 import type { SimMachine } from './sim-machine.js';
 
@@ -58,6 +59,27 @@ const changes: Record<string, [nodes: number, Change]> = {
       write(cluster);
       cluster.addMachine();
       cluster.addMachine();
+    },
+  ],
+  'the survey is slower than the new replicas': [
+    1,
+    (cluster) => {
+      write(cluster);
+      const [{ survey }, slow] = [ShardRepair.prototype, new Deferred()];
+      ShardRepair.prototype.survey = function (...given) {
+        return slow.promise.then(() => survey.apply(this, given));
+      };
+      try {
+        cluster.addMachine();
+        cluster.addMachine();
+        cluster.whenWhole();
+        cluster.pass(10_000);
+        const { sentence } = cluster.wait(must(cluster.leaderOf(0).node, 'it runs').health());
+        assert.match(sentence, /their survey has not ended/);
+      } finally {
+        ShardRepair.prototype.survey = survey;
+        slow.resolve();
+      }
     },
   ],
   'a node is replaced': [
