@@ -23,6 +23,22 @@ export const confinementBugs: readonly PlantedBug[] = [
     expects: 'a put for many watches is encoded once, and sent within the memory of answers',
   },
   {
+    name: 'a read of a session reserves no memory for its answer',
+    file: 'src/network/session/served-node.js',
+    find: `!row.readsValues`,
+    replace: `true`,
+    test: 'test/api/server/shared-resources.test.js',
+    expects: 'a burst of gets by a session',
+  },
+  {
+    name: 'a node stores a lease whose waiters lack their times',
+    file: 'src/network/session/client-writes.js',
+    find: `hasFields({ id: isText, leftMs })`,
+    replace: `hasFields({})`,
+    test: 'test/network/session/client-writes.test.js',
+    expects: 'a lease: a client writes its true form, and no junk',
+  },
+  {
     name: 'a node stores any reserved key of a client',
     file: 'src/network/session/client-writes.js',
     find: `!bytes.includes(reservedKeysStart)`,

@@ -8,7 +8,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
 import { Connection, type ConnectionDeps, type ConnectionListener } from './connection.js';
 import { kinds, writeError } from './message.js';
-import { isLong } from './outbox.js';
+import { type FrameOutbox, isLong } from './outbox.js';
 
 /** Body of the answer; undefined for none. */
 export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;
@@ -80,6 +80,10 @@ export class Answerer {
       },
     };
     this.#connection = new Connection(port, listener, deps);
+  }
+
+  get out(): FrameOutbox {
+    return this.#connection.out;
   }
 
   /** Calls without an answer. */

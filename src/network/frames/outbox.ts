@@ -34,6 +34,10 @@ export function isLong(answer: Uint8Array): boolean {
  * `#waitingBytes` is the sum of `#full` and of the unsent bytes in `#long`.
  */
 export class FrameOutbox {
+  /** Bytes that the port has taken. */
+  sentBytes = 0;
+  /** Called when the port applies backpressure. */
+  blocked: () => void = () => undefined;
   readonly #port: FramePort;
   readonly #defer: (task: () => void) => void;
   /** The frame being filled. Small at first: many connections carry one short call. */
@@ -54,6 +58,10 @@ export class FrameOutbox {
   constructor(port: FramePort, defer: (task: () => void) => void) {
     this.#port = port;
     this.#defer = defer;
+  }
+
+  get hasRoom(): boolean {
+    return this.#hasRoom;
   }
 
   /** Bytes that are not yet sent to the port. */
@@ -143,7 +151,9 @@ export class FrameOutbox {
       if (frame === null) return;
       this.#waitingBytes -= frame.length;
       assert(this.#waitingBytes >= 0, 'a frame is counted until it is sent');
+      this.sentBytes += frame.length;
       this.#hasRoom = this.#port.send(frame);
+      if (!this.#hasRoom) this.blocked();
     }
   }
 

@@ -20,11 +20,13 @@
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type SlicePace, SliceTurns } from '../../runtime/io/index.js';
+import { AnswerReads } from './answer-reads.js';
 import { Applications } from './applications.js';
 import {
   type ResourceBounds,
   type ResourceName,
   type SharedResource,
+  type ShareHolding,
   sharedResources,
 } from './shared-resources.js';
 import { type LoopTiming, WriteRests } from './write-rests.js';
@@ -32,20 +34,14 @@ import { type LoopTiming, WriteRests } from './write-rests.js';
 /** The shard or lease, for a resource that each of them has. */
 type Scope = number | string;
 
-/** Units that a client has taken. */
-export interface ShareHolding {
-  /** Set by a holder that can give the units up. It must make later uses fail with the error. */
-  revoke: ((error: ThemisError) => void) | null;
-  /** Idempotent. */
-  readonly release: () => void;
-}
-
 /** One connection's access to the shared resources. */
 export interface ClientShare {
   /** Null for a caller that is not limited. */
   readonly client: string | null;
   /** Those of the node. Absent for the callers of a whole store. */
   readonly applications?: Applications;
+  /** Absent for a caller that is not limited. */
+  readonly answers?: AnswerReads;
   /** Throws the row's code. */
   take(resource: ResourceName, amount?: number, scope?: Scope): ShareHolding;
   /** For work that may be left out: null unless half of the limit stays free. */
@@ -64,7 +60,7 @@ export interface ClientShare {
   pace(): SlicePace | undefined;
 }
 
-const uncounted = (): ShareHolding => ({ revoke: null, release: () => undefined });
+const uncounted = (): ShareHolding => ({ amount: 0, revoke: null, release: () => undefined });
 
 /** For the callers of a whole store. */
 export const unlimitedShare: ClientShare = {
@@ -124,6 +120,10 @@ export class ClientShares {
     const share: ClientShare = {
       client,
       applications: this.applications,
+      answers: new AnswerReads(
+        (bytes) => this.#wait('answers', 0, client, bytes),
+        this.#time.timers,
+      ),
       pace,
       write: (bytes, write) => (bytes > limits.sliceBytes ? rests.run(write) : write()),
       called: (bytes) => {
@@ -226,15 +226,17 @@ export class ClientShares {
     const ledger = this.#ledgerOf(name, scope);
     const { holdings } = ledger.add(client, amount);
     const holding: ShareHolding = {
+      amount,
       revoke: null,
       release: () => {
         if (!holdings.delete(holding)) return;
+        holding.amount = 0;
         ledger.add(client, -amount);
         while (ledger.waiting.size > 0 && this.#admitWaiting(name, scope, ledger));
         if (ledger.total === 0) this.#ledgers.get(name)?.delete(scope);
       },
     };
-    holdings.set(holding, amount);
+    holdings.add(holding);
     return holding;
   }
 
@@ -278,8 +280,8 @@ interface WaitingCall {
 
 interface Account {
   amount: number;
-  /** With their amounts, oldest first. */
-  readonly holdings: Map<ShareHolding, number>;
+  /** Oldest first. */
+  readonly holdings: Set<ShareHolding>;
 }
 
 /** The amounts that clients hold of one resource. It has no account whose amount is 0. */
@@ -321,16 +323,13 @@ export class ResourceLedger {
     const account = this.largest?.[1];
     if (account === undefined || account.amount < this.heldBy(client) + 2 * amount)
       return undefined;
-    for (const [holding, held] of account.holdings) {
-      if (holding.revoke !== null && held >= amount) return holding;
-    }
-    return undefined;
+    return account.holdings.values().find((one) => one.revoke !== null && one.amount >= amount);
   }
 
   add(client: string, amount: number): Account {
     let account = this.#accounts.get(client);
     if (account === undefined) {
-      account = { amount: 0, holdings: new Map() };
+      account = { amount: 0, holdings: new Set() };
       this.#accounts.set(client, account);
     }
     account.amount += amount;

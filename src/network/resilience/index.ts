@@ -24,12 +24,11 @@ export {
   type ClientShare,
   ClientShares,
   ResourceLedger,
-  type ShareHolding,
   unlimitedShare,
 } from './client-shares.js';
 export { Deadline } from './deadline.js';
 export { LatencyWindow } from './latency-window.js';
 export { type LoadLimit, LoadShare, type SharedLoad, SilenceWatch } from './load-limit.js';
 export { PeerCalls, type PeerChoice } from './peer-calls.js';
-export { type ResourceBounds, within } from './shared-resources.js';
+export { type ResourceBounds, type ShareHolding, within } from './shared-resources.js';
 export type { LoopTiming } from './write-rests.js';

@@ -13,9 +13,9 @@
  *   memory of scans         each connection may always read one page: see scan-memory.ts
  *   disk space              is measured, not taken: see store/health/application-health.ts
  *   staged values           take disk space only, until they expire
- *   long messages, answers  of a session are bounded for each connection
+ *   long messages           of a session are bounded for each connection
  */
-import type { ErrorCode } from '../../runtime/base/index.js';
+import type { ErrorCode, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
 export interface SharedResource {
@@ -31,6 +31,16 @@ export interface SharedResource {
   readonly waitingMax?: number;
   /** Replaces `limits.waitFindingMs`. */
   readonly waitFindingMs?: number;
+}
+
+/** Units that a client has taken. */
+export interface ShareHolding {
+  /** 0 after the release. */
+  amount: number;
+  /** Set by a holder that can give the units up. It must make later uses fail with the error. */
+  revoke: ((error: ThemisError) => void) | null;
+  /** Idempotent. */
+  readonly release: () => void;
 }
 
 type Bounds = Pick<SharedResource, 'limit' | 'reserve' | 'waitFindingMs'>;
@@ -64,16 +74,16 @@ export const sharedResources = {
   },
   /** Single calls of gRPC, which wait in the write sessions of the node's router. */
   requests: { what: 'bytes of gRPC requests', ...within(limits.writersWaitingBytesMax), code },
-  /** Gets, scans and watches of gRPC, from before an answer is made until it is sent or stalls. */
+  /** Reads, watches and gRPC scans, from before an answer is made until it is sent or stalls. */
   answers: {
-    what: 'bytes of gRPC answers',
+    what: 'bytes of answers',
     ...within(limits.rpcAnswerBytesMax, 8),
     code,
     waitingMax: limits.rpcCallsMax,
   },
-  /** Gets, scans and watches of gRPC whose client has stopped reading. The node resets them. */
+  /** Of sessions and gRPC calls whose client has stopped reading. The node ends them. */
   unreadAnswers: {
-    what: 'bytes of unread gRPC answers',
+    what: 'bytes of unread answers',
     ...within(limits.rpcStalledBytesMax, 8),
     code,
   },

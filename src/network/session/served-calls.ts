@@ -39,6 +39,8 @@ export interface ServedCallsDeps {
   readonly pins: () => SnapshotPins;
   /** See Answerer. */
   readonly whenSent: (answer: Uint8Array) => Promise<void> | null;
+  /** Reserves the memory of a watch's page. */
+  readonly admitsPage?: (page: { readonly memory: Uint8Array }) => boolean;
   /** The caller's name, for messages. */
   readonly client: string;
   /** The caller's share of the node's resources. Default: unlimited. */
@@ -82,7 +84,7 @@ export class ServedCalls {
     const { shardOf, arbiterOf } = this.#deps;
     return {
       ...this.#readHandlers(),
-      ...watchHandlers(shardOf, this.resources, () => this.share),
+      ...watchHandlers(shardOf, this.resources, () => this.share, this.#deps.admitsPage),
       ...chunkHandlers(this.resources),
       ...handlersOf({
         close: (number) => this.resources.close(number),

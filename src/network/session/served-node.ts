@@ -56,6 +56,7 @@ import { coordinatorHandlers, type Drains } from './served-coordinator.js';
 import { relayHandlers } from './served-relay.js';
 import { joinHandlers, type ServedReplica, servedReplica, shardHandlers } from './served-shard.js';
 import { clusterValueHandlers, fragmentHandlers } from './served-values.js';
+import { SessionAnswers } from './session-answers.js';
 import { CallCheck, noGuard, type SessionGuard } from './session-guard.js';
 
 export interface ServedNodeDeps extends Pick<Runtime, 'timers'> {
@@ -134,15 +135,10 @@ export class ServedNode {
     const client = guard.caller;
     const { engine, coordinator, identity, shares } = this.#deps;
     const share = () => admission.share;
-    const confined =
-      guard.confined &&
-      new ConfinedCalls(
-        guard.confined,
-        must(this.#deps.owners, 'a node has them'),
-        coordinator,
-        shares?.applications,
-      );
+    const confined = this.#confinedOf(guard);
+    const answers = new SessionAnswers(() => answerer, share, this.#deps.timers);
     const calls = new ServedCalls({
+      admitsPage: ({ memory }) => answers.admits(memory),
       maySend: confined && ((entry) => confined.maySend(entry)),
       shardOf: (group) => this.#replicaOf(group),
       arbiterOf: (group) => this.leases.limited(coordinator().arbiterOf(group), share()),
@@ -175,11 +171,13 @@ export class ServedNode {
         if (handler === undefined) throw unknownCall(method);
         admit?.();
         check.check(method, body);
-        if (isClient) checkClientCall(must(methodOf(method), 'it has a row'), body);
+        const row = must(methodOf(method), 'it has a row');
+        if (isClient) checkClientCall(row, body);
         const meter = this.#deps.meter?.();
         if (meter !== undefined) meter.client = client;
         try {
-          return admission.begin(method, body, handler);
+          if (!isClient || !row.readsValues) return admission.begin(method, body, handler);
+          return answers.read(body, (own) => admission.begin(method, own, handler));
         } finally {
           if (meter !== undefined) meter.client = null;
         }
@@ -190,8 +188,10 @@ export class ServedNode {
         this.#open.delete(answerer);
         calls.close();
         admission.close();
+        answers.close();
       },
     });
+    answerer.out.blocked = () => answers.blocked();
     this.#open.add(answerer);
   }
 
@@ -217,6 +217,13 @@ export class ServedNode {
     const error = new ThemisError('THEMIS_UNAVAILABLE', message);
     for (const answerer of [...this.#open]) answerer.close(error);
     this.leases.close();
+  }
+
+  #confinedOf({ confined }: SessionGuard): ConfinedCalls | undefined {
+    if (confined === undefined) return undefined;
+    const { owners, coordinator, shares } = this.#deps;
+    const own = must(owners, 'a node has them');
+    return new ConfinedCalls(confined, own, coordinator, shares?.applications);
   }
 
   #handlersOf(

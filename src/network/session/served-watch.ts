@@ -5,6 +5,7 @@ import type { ShardService } from '../../store/contract/index.js';
 import type {
   ChangeFeed,
   ChangeFollower,
+  ChangePage,
   FollowedPage,
   SpanEdit,
 } from '../../store/watch/index.js';
@@ -16,6 +17,7 @@ export function watchHandlers(
   shardOf: (shard: number) => Pick<ShardService, 'changes'>,
   resources: Resources,
   share: () => ClientShare,
+  admits?: (page: ChangePage) => boolean,
 ): Handlers {
   const addFollower = (group: number, number: number, range: KeyRange): ServedFollower => {
     const shard = shardOf(group);
@@ -30,7 +32,7 @@ export function watchHandlers(
     areGone: async (shard, range, keys) => (await shardOf(shard).changes(range)).areGone(keys),
     nextChanges: (group, range, number, edit) => {
       const follower = resources.find(number, ServedFollower) ?? addFollower(group, number, range);
-      return follower.next(edit);
+      return follower.next(edit, admits);
     },
     wakeChanges: (number) => resources.find(number, ServedFollower)?.wake(),
   });
@@ -53,13 +55,13 @@ class ServedFollower implements Resource {
     this.#take = take;
   }
 
-  async next(edit: SpanEdit): Promise<FollowedPage> {
+  async next(edit: SpanEdit, admits?: (page: ChangePage) => boolean): Promise<FollowedPage> {
     this.#check(edit);
     this.#state = 'asked';
     try {
       this.#follower ??= (await this.#open()).follow();
       if (this.#isClosed) this.#follower.close();
-      return await this.#follower.next(edit);
+      return await this.#follower.next(edit, admits);
     } finally {
       if (!this.#isClosed) this.#state = 'idle';
     }

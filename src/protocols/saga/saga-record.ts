@@ -103,7 +103,7 @@ export function encodeRecord(record: SagaRecord, change: 'data' | 'notes'): Buff
   );
 }
 
-/** Whether the fields are there that a process reads of every saga, also of one that it does not run. */
+/** Checks the fields that a process reads of every saga, also of one that it does not run. */
 export const isSagaRecord = isJsonOf(
   hasFields({
     id: isText,

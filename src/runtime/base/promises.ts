@@ -49,6 +49,31 @@ export class SerialQueue {
   }
 }
 
+/** Runs tasks in their order, as many at once as fit `bytesMax`. A larger task runs alone. */
+export class ByteQueue {
+  readonly #bytesMax: number;
+  readonly #starts = new SerialQueue();
+  readonly #ended = new Waiters();
+  #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  async take<T>(bytes: number, work: () => Promise<T>): Promise<T> {
+    await this.#starts.take(async () => {
+      while (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) await this.#ended.wait();
+      this.#bytes += bytes;
+    });
+    try {
+      return await work();
+    } finally {
+      this.#bytes -= bytes;
+      this.#ended.wake();
+    }
+  }
+}
+
 /**
  * Calls `work` with 0 to count - 1 in order, at most `concurrency` calls at a time. After a failure
  * it starts no further call, waits for the running ones and throws the first failure.

@@ -98,9 +98,11 @@ export const rpcUnreadBytesMax = 256 * MiB;
 export const rpcStalledMs = 1_000;
 /** Longer than the answer of any write, whose outcome a reset would hide. */
 export const rpcStalledBytesMin = 64 * KiB;
-/** Memory for the gRPC answers that a node makes and sends. */
+/** Least memory that a read reserves: an eighth of the longest value in the log of a cluster. */
+export const answerGuessBytes = 128 * KiB;
+/** Memory for the answers that a node makes and sends. */
 export const rpcAnswerBytesMax = shareOfMemory(1 / 32, { least: 32 * MiB, most: 512 * MiB });
-/** Unread answers of the stalled gRPC calls of a node. */
+/** Unread answers of the stalled sessions and gRPC calls of a node. */
 export const rpcStalledBytesMax = shareOfMemory(1 / 8, { least: 128 * MiB, most: 1 * GiB });
 /** Connections without a call that a client keeps to one node. */
 export const rpcIdleMax = 4;

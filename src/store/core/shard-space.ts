@@ -58,8 +58,8 @@ export class ShardSpace implements StoreSpace {
   }
 
   /**
-   * The `stateBytes` of `sizeOf` omit the memtable. Where that may hold most of the range, this adds
-   * up the entries instead, to the size of tables and memtable at most.
+   * The `stateBytes` of `sizeOf` omit the memtable. Where that may hold most of the range, this
+   * adds up the entries instead, to the size of tables and memtable at most.
    */
   async withMemtable(start: Uint8Array, end: Uint8Array, stateBytes: number): Promise<number> {
     const { store } = this.#deps.state;

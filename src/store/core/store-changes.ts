@@ -118,10 +118,10 @@ export class StoreChanges implements ChangeFeed {
     this.#followers++;
     let isOpen = true;
     return {
-      next: async (edit) => {
+      next: async (edit, admits = () => true) => {
         if (this.#isClosed || !isOpen) throw closingError();
         this.#edit(follower, edit);
-        return this.#next(follower, recent);
+        return this.#next(follower, recent, admits);
       },
       wake: () => this.#wake(follower, this.version),
       close: () => {
@@ -203,7 +203,11 @@ export class StoreChanges implements ChangeFeed {
     }
   }
 
-  async #next(follower: LogFollower, recent: RecentCommands): Promise<FollowedPage> {
+  async #next(
+    follower: LogFollower,
+    recent: RecentCommands,
+    admits: (page: ChangePage) => boolean,
+  ): Promise<FollowedPage> {
     assert(!this.#waiting.has(follower), 'a follower has one call at a time');
     const pageAfter = (after: number): ChangePage => {
       const page = new ChangePageBuilder((name) => follower.spans.has(name), after);
@@ -212,15 +216,17 @@ export class StoreChanges implements ChangeFeed {
       return page.build(null);
     };
     const { after } = follower;
-    if (after !== null && after >= recent.after) {
-      const page = pageAfter(after);
-      if (page.commands.length > 0) return { after, page };
+    const skipped = () => ({ after: this.version, page: pageAfter(this.version) });
+    if (after === null || after < recent.after) return skipped();
+    let page = pageAfter(after);
+    if (page.commands.length === 0) {
       if (page.upTo > after) this.#reportProgress();
       await new Promise<void>((resolve) => this.#waiting.set(follower, resolve));
       const quietUpTo = follower.after ?? after;
-      if (quietUpTo >= recent.after) return { after, page: pageAfter(quietUpTo) };
+      if (quietUpTo < recent.after) return skipped();
+      page = pageAfter(quietUpTo);
     }
-    return { after: this.version, page: pageAfter(this.version) };
+    return admits(page) ? { after, page } : skipped();
   }
 }
 

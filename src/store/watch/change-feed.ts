@@ -29,9 +29,10 @@ export interface ChangeFeed {
 export interface ChangeFollower {
   /**
    * Changes the spans, and waits for a command that writes in one. An empty page reports the
-   * progress of the log; the first page comes at once. One call at a time.
+   * progress of the log; the first page comes at once. One call at a time. If `admits` refuses the
+   * memory of a page, the follower skips it as if it had lagged.
    */
-  next(edit: SpanEdit): Promise<FollowedPage>;
+  next(edit: SpanEdit, admits?: (page: ChangePage) => boolean): Promise<FollowedPage>;
   /** Makes a pending `next` resolve. */
   wake(): void;
   close(): void;

@@ -12,7 +12,8 @@ import { connect as connectTcp } from 'node:net';
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Caller } from '../../../src/network/frames/index.js';
+import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
+import { Answerer, Caller } from '../../../src/network/frames/index.js';
 import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
 import {
   type ResourceName,
@@ -32,6 +33,7 @@ import type { CertificateFolder } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import { nodeRuntime } from '../../../src/runtime/io/index.js';
 import { eventually } from '../../deploy/eventually.js';
 import { opening, record } from '../../network/rpc/records-by-hand.js';
@@ -370,7 +372,7 @@ test('gets that wait for the memory of answers are served, also beside unread on
     const heavy = await connect('heavy');
     await putByGrpc(heavy);
     for (let at = 0; at < 2 * limit; at++) heavy.getUnread().catch(ignore);
-    const finding = /bytes of gRPC answers run short; client heavy of shop holds most/;
+    const finding = /bytes of answers run short; client heavy of shop holds most/;
     await eventually(async () => assert.match(await findings(), finding));
     const get = () =>
       heavy.channel().call(sharding, sharding.methods.get, { key, maxStalenessMs: 0 }, inTime);
@@ -379,6 +381,120 @@ test('gets that wait for the memory of answers are served, also beside unread on
       answers.map(({ value }) => value?.length),
       [100 * KiB, 100 * KiB],
     );
+  });
+});
+
+/** The most bytes that the heavy client holds at once in the rows of bytes, while `work` runs. */
+async function peakOf(work: () => Promise<unknown>): Promise<number> {
+  const added = mock.method(ResourceLedger.prototype, 'add');
+  await work().finally(() => added.mock.restore());
+  let held = 0;
+  const amounts = added.mock.calls.map(({ arguments: [who, bytes] }) => {
+    return who.includes('heavy') && Math.abs(bytes) > 64 * KiB ? bytes : 0;
+  });
+  return Math.max(...amounts.map((bytes) => (held += bytes)));
+}
+
+const bursts: Record<string, (client: Client) => () => Promise<Uint8Array | undefined>> = {
+  'a session': (client) => {
+    const [caller] = client.session();
+    return () => caller.call(methods.get, shard, newest, key);
+  },
+  gRPC: (client) => {
+    const channel = client.channel();
+    const request = { key, maxStalenessMs: 0 };
+    return async () => (await channel.call(sharding, sharding.methods.get, request, inTime)).value;
+  },
+};
+
+for (const [name, getOf] of Object.entries(bursts)) {
+  test(`a burst of gets by ${name} is read only as far as its answers have memory`, async () => {
+    const amount = 512 * KiB;
+    await withNode('answers', amount, async ({ connect }) => {
+      const heavy = await connect('heavy');
+      const request = { key, value: Buffer.alloc(amount - KiB), ttlMs: 0 };
+      await heavy.channel().call(sharding, sharding.methods.put, request, inTime);
+      const { getMany } = ReplicaService.prototype;
+      let [reading, readingMax] = [0, 0];
+      mock.method(
+        ReplicaService.prototype,
+        'getMany',
+        function (this: ReplicaService, ...asked: Parameters<typeof getMany>) {
+          readingMax = Math.max(readingMax, ++reading);
+          return getMany.apply(this, asked).finally(() => reading--);
+        },
+      );
+      const get = getOf(heavy);
+      const peak = await peakOf(async () => {
+        const values = await Promise.all(Array.from({ length: 6 * limit }, get));
+        assert.ok(values.every((value) => value?.length === request.value.length));
+      }).finally(() => mock.restoreAll());
+      assert.ok(peak >= request.value.length && peak <= limit * amount, `${peak} bytes at once`);
+      assert.ok(
+        readingMax <= (limit * amount) / limits.answerGuessBytes + 1,
+        `${readingMax} reads`,
+      );
+    });
+  });
+}
+
+test('a session that reads no answer is ended when unread answers run short', async () => {
+  await withNode('unreadAnswers', 101 * KiB, async ({ connect, findings }) => {
+    const light = await connect('light');
+    await putByGrpc(light);
+    const heavy = await connect('heavy');
+    const ports = Array.from({ length: 3 }, () => heavy.channel().openSession());
+    const outcomes = [];
+    for (const port of ports) {
+      const caller = new Caller(port, runtime);
+      await caller.call(methods.wallClock);
+      port.pause();
+      const gets = Array.from({ length: 120 }, () => caller.call(methods.get, shard, newest, key));
+      outcomes.push(
+        Promise.all(gets).then(
+          () => 'served',
+          () => 'ended',
+        ),
+      );
+    }
+    const close = mock.method(Answerer.prototype, 'close');
+    await until('a session is ended', () => close.mock.callCount() > 0).finally(() =>
+      mock.restoreAll(),
+    );
+    assert.match(await findings(), /unread answers run short; client heavy of shop holds most/);
+    assert.is((await light.session()[0].call(methods.get, shard, newest, key))?.length, 100 * KiB);
+    for (const port of ports) port.resume();
+    assert.equal((await Promise.all(outcomes)).sort(), ['ended', 'served', 'served']);
+  });
+});
+
+test('watches of sessions skip a page that finds no memory, and find it by a read', async () => {
+  await withNode('answers', 101 * KiB, async ({ connect }) => {
+    const heavy = await connect('heavy');
+    const added = [{ number: 0, span: { low: '', high: null } }];
+    const watch = async () => {
+      const [caller, number] = heavy.session();
+      const next = (edit: typeof added) =>
+        caller.call(methods.nextChanges, shard, {}, number, { removed: [], added: edit });
+      const { after } = await next(added);
+      const first = next([]);
+      const seen = async () => {
+        let followed = await first;
+        for (let upTo = after; followed.after === upTo; followed = await next([])) {
+          if (followed.page.memory.length > 100 * KiB) return 'pushed';
+          upTo = followed.page.upTo;
+        }
+        const page = await caller.call(methods.changes, shard, {}, { after, position: null });
+        return page.memory.length > 100 * KiB ? 'read' : 'missed';
+      };
+      await caller.call(methods.wallClock);
+      return { how: seen() };
+    };
+    const watches = await Promise.all(Array.from({ length: 5 * limit }, watch));
+    await putByGrpc(await connect('light'));
+    const hows = await Promise.all(watches.map(({ how }) => how));
+    assert.equal([...new Set(hows)].sort(), ['pushed', 'read']);
+    assert.ok(hows.filter((how) => how === 'pushed').length <= limit);
   });
 });
 

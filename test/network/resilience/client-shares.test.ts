@@ -150,4 +150,21 @@ for (const [name, { answeredMs, ...given }] of Object.entries(restCases)) {
   });
 }
 
+test('reads that wait for something else give their memory to those behind them', async () => {
+  const time = new VirtualTime();
+  const answers = { limit: 2 * limits.answerGuessBytes, reserve: 0 };
+  const share = new ClientShares(time, { answers }).of('client');
+  let begun = 0;
+  const read = () => {
+    begun++;
+    return new Promise<never>(() => undefined);
+  };
+  for (let at = 0; at < 3; at++)
+    void share.answers?.run({ read, bytesOf: () => 0, made: () => {} });
+  await time.pass(limits.rpcStalledMs / 4);
+  assert.is(begun, 2);
+  await time.pass(limits.rpcStalledMs);
+  assert.is(begun, 3);
+});
+
 test.run();

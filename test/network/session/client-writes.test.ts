@@ -136,7 +136,17 @@ const kinds: Record<string, Kind> = {
   },
 };
 
-const junkFields = [undefined, null, '../x', -1, 1e300, {}, { toString: 1 }, [null], [{}]];
+const junkFields: unknown[] = [
+  undefined,
+  null,
+  '../x',
+  -1,
+  1e300,
+  {},
+  { toString: 1 },
+  [null],
+  [{}],
+];
 
 /** The JSON with one field or item replaced by junk, in every way. */
 function* spoiled(value: unknown): Generator<unknown> {

@@ -91,7 +91,7 @@ function appendOf(
   return { kind: 'append', name, memory, offset: 0, bytes, done: (error) => void done(error) };
 }
 
-test('a group spans a third of its memory at most, which is all that a hung device keeps', async () => {
+test('a group spans a third of its memory at most, so a hung device keeps no more', async () => {
   const one = rig();
   for (const [blob, eighths] of [3, 2, 4, 5, 7, 0].entries()) {
     const offset = (eighths * memoryOf.length) / 8;

@@ -11,8 +11,11 @@ import {
   type NodeRecord,
   slotOf,
 } from '../../../protocols/metadata/index.js';
-import { isThemisError, must } from '../../../runtime/base/index.js';
+import { ByteQueue, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type { KindNumber } from '../../../runtime/slo/index.js';
+import { lengthOf } from '../../../storage/blob/index.js';
+import type { BlobReference } from '../../../storage/state/index.js';
 import type { ShardService } from '../../../store/contract/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import { RoutedStore, VersionProofs } from '../../router/index.js';
@@ -30,6 +33,7 @@ export interface NodeStoreDeps {
 export class NodeStore extends RoutedStore {
   readonly #deps: NodeStoreDeps;
   readonly #proofs = new Map<number, VersionProofs>();
+  readonly #wholeReads = new ByteQueue(limits.readBuffersBytesMax);
 
   constructor(deps: NodeStoreDeps) {
     const { node, engine, peers } = deps;
@@ -69,6 +73,16 @@ export class NodeStore extends RoutedStore {
 
   gaveUp(kind: KindNumber): void {
     this.#deps.engine.monitor.calls.gaveUp(kind, 1);
+  }
+
+  /** Throws THEMIS_VALUE_TOO_LARGE for a value that this node has no memory for. */
+  override async whole(reference: BlobReference): Promise<Buffer> {
+    const [bytes, bytesMax] = [lengthOf(reference.manifest), limits.rpcStalledBytesMax];
+    if (bytes <= bytesMax) return this.#wholeReads.take(bytes, () => super.whole(reference));
+    const message =
+      `The value has ${bytes} bytes, and this node has memory for answers of ${bytesMax}. ` +
+      'Read it with connect() and getStream, or give the node more memory.';
+    throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
   }
 
   /** Reads this node's replica if it is new enough, and otherwise at the leader. */

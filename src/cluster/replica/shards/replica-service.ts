@@ -506,7 +506,7 @@ export class ReplicaService implements ShardService {
       areGone: (keys) => owned(() => feed.areGone(keys)),
       follow: () => {
         const follower = feed.follow();
-        return { ...follower, next: (edit) => owned(() => follower.next(edit)) };
+        return { ...follower, next: (...asked) => owned(() => follower.next(...asked)) };
       },
     };
   }

@@ -10,7 +10,13 @@
  * `unnamedValueMs`. A write is refused unless its value is kept, so the log never refers to deleted
  * fragments. A new leader first locates the fragments, and then keeps the value.
  */
-import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import {
+  assert,
+  ByteQueue,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
 import { type Clock, keepAlivePause } from '../../../runtime/io/index.js';
 import {
@@ -95,6 +101,8 @@ export interface ReplacedValue extends SizedValue {
  */
 export class ClusterValues implements ValueService, ServedValues {
   readonly pins: BlobPins;
+  /** The values that this node's shards read in one piece. */
+  readonly wholeReads = new ByteQueue(limits.readBuffersBytesMax);
   /** All shards that this node leads share one budget. */
   readonly replaced: ReplacedValues<ReplacedValue>;
   readonly #deps: ClusterValuesDeps;

@@ -135,8 +135,8 @@ export class ShardValues implements StoreBlobs {
         'read the value by get or getStream.';
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
     }
-    const chunks: Buffer[] = [];
-    for await (const chunk of this.readStream(reference, {})) chunks.push(chunk);
+    const read = () => Array.fromAsync(this.readStream(reference, {}));
+    const chunks = await this.#deps.values.wholeReads.take(length, read);
     return chunks.length === 1 ? must(chunks[0], 'there is one') : Buffer.concat(chunks);
   }
 

@@ -89,24 +89,29 @@ export class ServerCall {
    */
   reserve(bytes: number): Promise<void> | null {
     if (this.#reserved !== undefined) return null;
-    const keep = (memory: ShareHolding): null => {
-      if (this.#hasEnded) {
-        memory.release();
-        throw new ThemisError('THEMIS_ABORTED', 'The call has ended before its answer.');
-      }
-      this.#reserved = memory;
-      return null;
-    };
     const memory = this.peer.share.wait('answers', bytes);
-    return memory instanceof Promise ? memory.then((one) => void keep(one)) : keep(memory);
+    return memory instanceof Promise
+      ? memory.then((one) => void this.#keep(one))
+      : this.#keep(memory);
   }
 
-  /**
-   * Runs a read whose size is unknown before. An answer that must wait for memory is dropped, and
-   * read again afterwards.
-   */
-  async readAnswer<T>(read: () => Promise<T>): Promise<T> {
-    return read().then((answer) => this.reserve(bytesOfAnswer(answer))?.then(read) ?? answer);
+  /** Runs a read whose size is unknown before: see AnswerReads. */
+  readAnswer<T>(read: () => Promise<T>): Promise<T> {
+    const reserved = this.peer.share.answers?.run<T>({
+      read: () => (this.#hasEnded ? Promise.reject(endedEarly()) : read()),
+      bytesOf: bytesOfAnswer,
+      made: (_, memory) => this.#keep(memory),
+    });
+    return reserved ?? read();
+  }
+
+  #keep(memory: ShareHolding): null {
+    if (this.#hasEnded) {
+      memory.release();
+      throw endedEarly();
+    }
+    this.#reserved = memory;
+    return null;
   }
 
   /** Sends a message; false when the caller should wait for `drained`. */
@@ -162,6 +167,10 @@ export function bytesOfAnswer(field: unknown): number {
 const traceparentPattern = /^[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}/;
 
 function ignore(): void {}
+
+function endedEarly(): ThemisError {
+  return new ThemisError('THEMIS_ABORTED', 'The call has ended before its answer.');
+}
 
 /** The longest message, one between nodes, always fits alone. */
 const bytesMax = Math.max(

@@ -93,6 +93,8 @@ export interface MethodTraits<Binds = ServiceMethod | null, Rule = ConfinementRu
   readonly isDirect: boolean;
   /** The queue of its shard in NodeLoad. Calls that continue or end some work have none. */
   readonly load: 'read' | 'write' | null;
+  /** Its answer has values, and it is safe to run twice: see session-answers.ts. */
+  readonly readsValues: boolean;
   /** The call is this method at the shard that is its first argument, and needs no handler. */
   readonly binds: Binds;
 }
@@ -108,6 +110,7 @@ const defaults = {
   changes: null,
   isDirect: false,
   load: null,
+  readsValues: false,
 } as const;
 
 function row<
@@ -172,6 +175,8 @@ const changes = { changes: 'shard' } as const;
 const writes = { changes: 'shard', isWrite: true } as const;
 const commits = { changes: 'shards', isWrite: true } as const;
 const isWrite = { isWrite: true } as const;
+const readsValues = { readsValues: true } as const;
+const reads = { ...readsValues, load: 'read' } as const;
 const usesPin = { usesPin: true } as const;
 const atPoint = (index: number): ChosenTraits => ({
   usesPin: (asked) => (asked[index] as ReadPoint).kind === 'held',
@@ -179,8 +184,11 @@ const atPoint = (index: number): ChosenTraits => ({
 
 export const methods = {
   // Reads of a shard or of a whole store.
-  get: row(1, read.lookup, [shard, point, a.lastKeyView], c.valueOrNone, { load: 'read' }),
-  getMany: row(2, read.lookup, [shard, point, a.keyViews, keysOnly], c.values, atPoint(1)),
+  get: row(1, read.lookup, [shard, point, a.lastKeyView], c.valueOrNone, reads),
+  getMany: row(2, read.lookup, [shard, point, a.keyViews, keysOnly], c.values, {
+    ...atPoint(1),
+    ...readsValues,
+  }),
   stat: row(3, read.inside, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueStat>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
   hold: row(4, read.open, [shard, resource, lastFlag], aNumber),
@@ -196,11 +204,12 @@ export const methods = {
 
   // Watches. In a whole store, the range selects the shard.
   version: row(6, read.open, [shard, range], aNumber),
-  changes: row(7, read.custom, [shard, range, plain(c.feedPosition)], c.changes),
+  changes: row(7, read.custom, [shard, range, plain(c.feedPosition)], c.changes, readsValues),
   areGone: row(8, read.custom, [shard, range, keys], flags),
   nextChanges: row(140, read.custom, [shard, range, resource, a.spanEdit], c.followedChanges),
   wakeChanges: row(141, read.open, [resource], done, { makesRoom: true }),
   history: row(142, read.custom, [shard, version, range], c.changes, {
+    ...readsValues,
     binds: 'shard.history',
   }),
   origin: row(143, read.open, [shard], aNumberOrNull, { binds: 'shard.origin' }),
@@ -276,11 +285,11 @@ export const methods = {
 
   // Reads that followers witness: see router/witnessed-reads.ts.
   readKey: row(137, read.lookup, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
-    load: 'read',
+    ...reads,
     binds: 'shard.readKey',
   }),
   readKeys: row(180, read.lookup, [shard, plain(c.valuesRequest), a.keyViews], c.valuesRead, {
-    load: 'read',
+    ...reads,
     binds: 'shard.readKeys',
   }),
   /** Opens a range at all shards that a node leads. The load limit of the first one admits it. */
@@ -288,9 +297,7 @@ export const methods = {
     load: 'read',
   }),
   /** The first entries of `scanShards` with their records. It leaves no cursor. */
-  joinShards: row(182, read.inside, [shard, a.joinRequest], j.joinedRanges, {
-    load: 'read',
-  }),
+  joinShards: row(182, read.inside, [shard, a.joinRequest], j.joinedRanges, reads),
   /** The numbers are shards. */
   witness: row(138, read.open, [a.numbers], answerOf(c.witnessAnswers)),
 
@@ -300,7 +307,10 @@ export const methods = {
   pause: row(12, read.refused, [shard, resource, a.lastNumber], answerOf(c.pausedAt)),
   resume: row(26, read.refused, [resource], done),
   openCut: row(126, read.custom, [resource, a.rangeOrAll], done),
-  readCut: row(127, read.inside, [resource, keys, keysOnly], c.values, usesPin),
+  readCut: row(127, read.inside, [resource, keys, keysOnly], c.values, {
+    ...usesPin,
+    ...readsValues,
+  }),
   cursorInCut: row(128, read.scan, [resource, resource, range], done, usesPin),
   cutPlaces: row(129, read.custom, [resource], answerOf(c.shardCuts), usesPin),
   /** See Cut. The resource is a cut or a cursor. */
@@ -312,7 +322,7 @@ export const methods = {
   commitForVersion: row(161, both.custom, [a.commitForVersion], t.commitVersion, commits),
   commitOutcome: row(130, both.custom, [a.newTransaction], t.commitOutcome),
   trackReads: row(120, read.inside, [shard, a.trackRequest], trackedRead, {
-    load: 'read',
+    ...reads,
     binds: 'commits.track',
   }),
   checkTracked: row(121, read.inside, [shard, a.reads], done, {

@@ -93,6 +93,8 @@ interface SharedThreads {
   readonly background: BackgroundScheduler;
 }
 
+const stateWrites = 'writes of tables';
+
 const beforeAllExpiries: Clock = { ...nodeClock(), wallMs: () => 0 };
 
 const deviceThreads = new SharedDeviceThreads({
@@ -191,8 +193,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     },
     startState: (serve, shared, listener, renew) => {
       const start = (next: StateServe) => states.start(next, shared, listener, isLight === true);
-      const lane = disk.lane('writes of tables');
-      return startState(serve, shared.stateControl, start, listener, renew, lane);
+      return startState(serve, shared.stateControl, start, listener, renew, disk.lane(stateWrites));
     },
     compute: async (task, argument, report) => {
       const ofOpen = states.run({ task, argument }, isLight === true);

@@ -70,7 +70,7 @@ test('one page is read for each peer at a time', async () => {
   assert.equal(answers, ['2 busy', '2 page', '3 page']);
 });
 
-test('a peer whose pages take five times the first wait is awaited at the fourth attempt', async () => {
+test('a page that takes five times the first wait arrives at the fourth attempt', async () => {
   const clock = new ManualClock();
   const timers = memoryTimers(clock);
   const node = partOf<ReturnType<RangeExchangeDeps['node']>>({

@@ -71,7 +71,7 @@ function outcome(work: Promise<unknown>): Promise<unknown> {
   );
 }
 
-test('a loop that makes no progress is a hung disk, unless it waits for space or is closed', async () => {
+test('a loop without progress is a hung disk, unless it lacks space or is closed', async () => {
   const clock = new ManualClock();
   const disk = new DiskMeter(memoryTimers(clock));
   const [control, driver] = [new StateControl(), new DriverPlayed()];
