@@ -8,9 +8,13 @@
  */
 
 import type { PaxosGroup } from '../../../protocols/consensus/index.js';
-import { assert } from '../../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
-import type { ReadCacheMeter } from '../../../storage/state/index.js';
+import {
+  MemoryShares,
+  type ReadCacheMeter,
+  type Share,
+  type SharedBuffer,
+} from '../../../storage/state/index.js';
 import type { GroupChanges } from './group-changes.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
@@ -144,72 +148,6 @@ function trimLargest(all: KeptEntries[], bytesMax: number): void {
     const level = left / (all.length - at);
     left -= Math.min(level, entries.bytes);
     entries.trim(level);
-  }
-}
-
-interface SharedBuffer {
-  /** Its current size. */
-  readonly bytes: number;
-  /** Sets its limit, and frees what exceeds it as soon as it can. */
-  resize(bytesMax: number): void;
-}
-
-interface Share {
-  /** Recent use, in any unit; its owner adds to it. */
-  use: number;
-  bytesMax: number;
-}
-
-/** The fraction of the recorded use that carries over to the next division. */
-const decay = 7 / 8;
-/** A buffer may exceed its part by this factor, so that noise in the use resizes nothing. */
-const slack = 1.25;
-/** A limit is raised only by this factor or more, because resizing empties a full cache. */
-const growthMin = 1.5;
-
-/**
- * Divides one memory budget among buffers of the same kind. Each may grow to the whole budget while
- * there is room. When they exceed it together, each buffer is shrunk to its share of the recent
- * use.
- *
- * Invariant: each buffer has one share, and was last resized to that share's `bytesMax`.
- */
-class MemoryShares {
-  readonly #bytesMax: number;
-  readonly #shares = new Map<SharedBuffer, Share>();
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
-  add(buffer: SharedBuffer): Share {
-    assert(!this.#shares.has(buffer), 'a buffer has one share');
-    const share = { use: 0, bytesMax: this.#bytesMax };
-    this.#shares.set(buffer, share);
-    buffer.resize(share.bytesMax);
-    return share;
-  }
-
-  delete(buffer: SharedBuffer): void {
-    this.#shares.delete(buffer);
-  }
-
-  divide(): void {
-    let [bytes, use] = [0, 0];
-    for (const [buffer, share] of this.#shares) {
-      bytes += buffer.bytes;
-      use += share.use;
-    }
-    if (use === 0) return;
-    for (const [buffer, share] of this.#shares) {
-      const part = Math.max(limits.memoryShareBytesMin, (this.#bytesMax * share.use) / use);
-      const isAbove = Math.min(buffer.bytes, share.bytesMax) > part * slack;
-      const isCut = isAbove && bytes > this.#bytesMax;
-      share.use *= decay;
-      if (!isCut && part < share.bytesMax * growthMin) continue;
-      share.bytesMax = Math.floor(part);
-      buffer.resize(share.bytesMax);
-    }
   }
 }
 
