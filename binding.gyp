@@ -49,6 +49,7 @@
         "native/leveldb/order.cc",
         "native/leveldb/order_check.cc",
         "native/leveldb/reader/block.cc",
+        "native/leveldb/reader/cache.cc",
         "native/leveldb/reader/lookups.cc",
         "native/leveldb/reader/reader.cc",
         "native/leveldb/reader/tables.cc",

@@ -10,10 +10,14 @@ export interface SubjectOptions {
   readonly folder: string;
   readonly encoding: Encoding;
   readonly isYcsb: boolean;
+  /** The store must exceed the cache. */
+  readonly isLarge?: boolean;
   readonly keys: number;
   readonly seed: number;
 }
 
+/** As in the tuned peers. The default cache of a large machine would hold the large store. */
+const largeCacheBytes = 320 * 2 ** 20;
 const batchEntries = 1_000;
 /** The compactions of fewer keys end during the warm-up. */
 const manyKeys = 500_000;
@@ -27,6 +31,7 @@ export async function loadSubject(options: SubjectOptions): Promise<Subject> {
     durability: 'sync',
     encoding,
     hasLongValues: isYcsb,
+    cacheBytes: options.isLarge ? largeCacheBytes : undefined,
   });
   const codec = isYcsb ? createYcsbCodec(keys) : createCodec(encoding);
   // In random order, as data arrives: an ordered load would leave an LSM tree without overlap.

@@ -71,7 +71,7 @@ async function runWorkload(
 ): Promise<Row[]> {
   const { progress, seed, cachedKeys, largeKeys, ycsbKeys } = options;
   const keys = { empty: 0, cached: cachedKeys, large: largeKeys, ycsb: ycsbKeys }[size];
-  const isYcsb = size === 'ycsb';
+  const shape = { encoding, isYcsb: size === 'ycsb', isLarge: size === 'large', keys, seed };
   const entrants = modules.map((module): Entrant => {
     const entry = entryUrl('../defaults/child.js');
     return { module, child: new IsolatedProcess({ entry, name: `${name} of ${module.name}` }) };
@@ -83,7 +83,7 @@ async function runWorkload(
       entrants.map(({ module: { name: contestant }, child }) => {
         const folder = path.join(options.folder, contestant);
         fs.mkdirSync(folder);
-        return child.ask({ kind: 'load', contestant, folder, encoding, isYcsb, keys, seed });
+        return child.ask({ kind: 'load', contestant, folder, ...shape });
       }),
     );
     await Promise.all(entrants.map(({ child }) => child.ask({ kind: 'warm' })));
@@ -92,7 +92,7 @@ async function runWorkload(
       const { operation, inFlight: writers } = measurement;
       const measured = rowsOf({
         workload: `${name}/${operation}`,
-        parameters: { writers, bytes: isYcsb ? ycsbValueBytes : valueBytes, keys },
+        parameters: { writers, bytes: shape.isYcsb ? ycsbValueBytes : valueBytes, keys },
         samples: await measureInTurns(options, measurement, entrants),
         durability: (contestant) => {
           return must(

@@ -9,6 +9,8 @@ export type DurabilityMode = 'sync' | 'buffered';
 export type Encoding = 'buffer' | 'string' | 'json';
 
 export interface PeerOptions {
+  /** For Themis, in place of its default. */
+  readonly cacheBytes?: number | undefined;
   readonly durability: DurabilityMode;
   /** Default: `buffer`. */
   readonly encoding?: Encoding;

@@ -32,10 +32,10 @@ export async function loadThemis(name: string): Promise<LoadedPeer> {
       version: packageVersion(),
       durability: { sync: 'sync per group', buffered: 'synced every 100 ms' },
       writesOnly: name !== themisName,
-      open: async (folder, { durability, encoding = 'buffer' }) => {
+      open: async (folder, { durability, encoding = 'buffer', cacheBytes }) => {
         const archive = name === archivingName ? { archive: join(folder, 'archive') } : {};
         const inline = name === inlineName ? { inlineCommit: true } : {};
-        const options = { durability, ...encodings[encoding], ...archive, ...inline };
+        const options = { durability, cacheBytes, ...encodings[encoding], ...archive, ...inline };
         return themisPeerOf(await open<Uint8Array, Uint8Array>(join(folder, 'store'), options));
       },
     },

@@ -1,11 +1,12 @@
 // The state of one environment (one JavaScript thread that loaded the addon): memory registered for
-// coding, plans, volumes and stores. Environments share only LevelDB folders. Everything is closed
-// with the environment.
+// coding, plans, volumes and stores. Environments share only LevelDB folders and the budget for
+// caches. Everything is closed with the environment.
 #pragma once
 
 #include <node_api.h>
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -83,7 +84,24 @@ struct Slab {
   View<uint8_t> bytes;
 };
 
+// The part of one environment in a count of the whole process.
+class CacheSharers {
+ public:
+  ~CacheSharers() { all_ -= own_; }
+
+  // Returns the count of the process.
+  int32_t add(int32_t change) {
+    own_ += change;
+    return all_ += change;
+  }
+
+ private:
+  static inline std::atomic<int32_t> all_ = 0;
+  int32_t own_ = 0;
+};
+
 struct State {
+  CacheSharers cache_sharers;
   Registry<Slab, kSlabsMax> slabs;
   Registry<kernel::TunedPlan, kPlansMax> plans;
   // Shared with the reads that run.

@@ -108,7 +108,7 @@ std::string BlockDecoder::first_key(Slice block) {
   return first;
 }
 
-CachedBlock* BlockDecoder::decode(Slice block) {
+LooseItem<CachedBlock> BlockDecoder::decode(Slice block) {
   keys_.clear();
   entries_.clear();
   leveldb::SequenceNumber newest = 0;
@@ -128,7 +128,7 @@ CachedBlock* BlockDecoder::decode(Slice block) {
   return each_entry(block, add) && is_usable ? lay_out(newest) : nullptr;
 }
 
-CachedBlock* BlockDecoder::lay_out(leveldb::SequenceNumber newest) const {
+LooseItem<CachedBlock> BlockDecoder::lay_out(leveldb::SequenceNumber newest) const {
   const size_t count = entries_.size();
   const size_t prefix_bytes = shared_bytes(key_of(entries_.front()), key_of(entries_.back()));
   const size_t heads_at = CachedBlock::heads_at(prefix_bytes);
@@ -141,7 +141,7 @@ CachedBlock* BlockDecoder::lay_out(leveldb::SequenceNumber newest) const {
   if (end > UINT16_MAX) return nullptr;
 
   char* const start = static_cast<char*>(operator new(end + kHeadBytes));
-  auto* const block = new (start) CachedBlock;
+  LooseItem<CachedBlock> block(new (start) CachedBlock);
   block->bytes = static_cast<uint32_t>(end + kHeadBytes);
   block->count_ = static_cast<uint16_t>(count);
   block->prefix_bytes_ = static_cast<uint16_t>(prefix_bytes);

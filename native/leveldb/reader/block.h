@@ -77,7 +77,7 @@ class CachedBlock : public CachedItem {
 class BlockDecoder {
  public:
   // Null if the block is malformed, or too long for offsets of 16 bits.
-  CachedBlock* decode(Slice block);
+  LooseItem<CachedBlock> decode(Slice block);
   // The newest version of one key. False if the block is malformed.
   bool search(Slice block, Slice key, Found& found);
   // The internal key of the first entry. Empty if the block is malformed.
@@ -93,7 +93,7 @@ class BlockDecoder {
   template <typename Visit>
   bool each_entry(Slice block, Visit visit);
   Slice key_of(const Entry& entry) const { return {keys_.data() + entry.key_at, entry.key_bytes}; }
-  CachedBlock* lay_out(leveldb::SequenceNumber newest) const;
+  LooseItem<CachedBlock> lay_out(leveldb::SequenceNumber newest) const;
 
   // Reused from block to block.
   std::string key_, keys_;

@@ -2,87 +2,72 @@
 // follows pointers, and takes no lock, hash or allocation. Tables never change, so no write
 // invalidates an item.
 //
-// Eviction is CLOCK. Invariants: an item outlives its children; items are freed only between reads.
+// Items lie in a queue of chunks, in the order of their arrival. Eviction is CLOCK: the oldest item
+// is dropped, or copied to the end of the queue if it was used. So items of all sizes share the
+// memory without holes, and each chunk is freed when its last item has left.
+//
+// Invariants: an item outlives its children; items move and are freed only between reads.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <new>
+#include <deque>
+#include <memory>
+
+#include "chunk.h"
 
 namespace themis::store {
 
-// The start of one allocation by `operator new`.
+// The start of `bytes` bytes, which memcpy can move. The slots of an item's children follow it.
 struct CachedItem {
-  CachedItem* older = this;
-  CachedItem* newer = this;
+  CachedItem*& child(uint32_t at) { return reinterpret_cast<CachedItem**>(this + 1)[at]; }
+
   CachedItem* parent = nullptr;
+  // Null once the item is erased.
   CachedItem** slot = nullptr;
   uint32_t bytes = 0;
-  uint16_t cached_children = 0;
+  uint16_t children = 0, cached_children = 0;
   bool is_used = false;
 };
+
+// An item outside the cache, in memory of `operator new`.
+struct FreeItem {
+  void operator()(CachedItem* item) const { operator delete(item); }
+};
+template <typename Item>
+using LooseItem = std::unique_ptr<Item, FreeItem>;
 
 class ItemCache {
  public:
   ItemCache() = default;
   ItemCache(const ItemCache&) = delete;
   void operator=(const ItemCache&) = delete;
-  ~ItemCache() {
-    while (ring_.newer != &ring_) operator delete(unlink(ring_.newer));
-  }
 
+  // With the erased items that `trim` has not reached. Up to three chunks come on top.
   size_t bytes() const { return bytes_; }
 
-  // `parent` is null for the root of a table.
-  void add(CachedItem* item, CachedItem* parent, CachedItem*& slot) {
-    item->parent = parent;
-    item->slot = &slot;
-    slot = item;
-    if (parent != nullptr) parent->cached_children += 1;
-    bytes_ += item->bytes + kMallocBytes;
-    link(item);
-  }
-
+  // Puts a copy of the item into the slot. `parent` is null for the root of a table.
+  CachedItem* add(const CachedItem& item, CachedItem* parent, CachedItem*& slot);
   // The item has no cached children.
-  void erase(CachedItem* item) {
-    *item->slot = nullptr;
-    if (item->parent != nullptr) item->parent->cached_children -= 1;
-    bytes_ -= item->bytes + kMallocBytes;
-    operator delete(unlink(item));
-  }
-
+  void erase(CachedItem* item);
   // Takes a bounded time, in which it can free more than one read adds.
-  void trim(size_t bytes_max) {
-    for (size_t step = 0; bytes_ > bytes_max && step < kStepsMax; step += 1) {
-      CachedItem* oldest = ring_.newer;
-      if (oldest->cached_children > 0 || (oldest->is_used && step < kSecondChancesMax)) {
-        oldest->is_used = false;
-        link(unlink(oldest));
-      } else {
-        erase(oldest);
-      }
-    }
-  }
+  void trim(size_t bytes_max);
 
  private:
-  static constexpr size_t kMallocBytes = 16, kStepsMax = 2048, kSecondChancesMax = 256;
+  struct Filled {
+    Chunk chunk;
+    size_t end;
+  };
 
-  void link(CachedItem* item) {
-    item->older = ring_.older;
-    item->newer = &ring_;
-    ring_.older->newer = item;
-    ring_.older = item;
-  }
+  CachedItem* append(const CachedItem& item);
+  size_t chunk_bytes() const;
+  void move_to_end(CachedItem* item);
+  void drop_oldest(size_t room);
 
-  static CachedItem* unlink(CachedItem* item) {
-    item->older->newer = item->newer;
-    item->newer->older = item->older;
-    return item;
-  }
-
-  // Lies between the newest item and the oldest.
-  CachedItem ring_;
-  size_t bytes_ = 0;
+  std::deque<Filled> chunks_;
+  // Offset of the oldest item in the first chunk.
+  size_t oldest_ = 0;
+  // Saves a full cache the system calls and page faults of a new chunk.
+  Chunk spare_;
+  size_t bytes_ = 0, erased_bytes_ = 0;
 };
 
 }  // namespace themis::store

@@ -61,9 +61,9 @@ void find_leaf(const Sources& sources, const Run& run, Lookup& lookup) {
     if (sources.effort.may_go_on()) lookup.found = in_foreign_tables(sources, lookup.key);
     return;
   }
-  for (int height = cached->node.height(); height > 0; height -= 1) {
-    const uint32_t at = cached->node.find(lookup.key, kNewestTag);
-    if (at == cached->node.count()) return sources.effort.give_up();
+  for (int height = cached->node().height(); height > 0; height -= 1) {
+    const uint32_t at = cached->node().find(lookup.key, kNewestTag);
+    if (at == cached->node().count()) return sources.effort.give_up();
     cached = sources.tables.node(*lookup.table, *cached, at);
     if (cached == nullptr) return;
   }
@@ -74,9 +74,9 @@ void find_leaf(const Sources& sources, const Run& run, Lookup& lookup) {
 void find_block(const Sources& sources, Lookup& lookup) {
   CachedNode& leaf = *lookup.leaf;
   leaf.is_used = true;
-  if (!leaf.node.may_have(lookup.hash)) return;
-  const uint32_t at = leaf.node.find(lookup.key, kNewestTag);
-  if (at == leaf.node.count()) return sources.effort.give_up();
+  if (!leaf.node().may_have(lookup.hash)) return;
+  const uint32_t at = leaf.node().find(lookup.key, kNewestTag);
+  if (at == leaf.node().count()) return sources.effort.give_up();
   lookup.block = static_cast<CachedBlock*>(leaf.child(at));
   if (lookup.block != nullptr) prefetch(lookup.block, 384);
   else lookup.found = sources.tables.search(*lookup.table, leaf, at, lookup.key);

@@ -166,7 +166,7 @@ class RunWalk {
   void prefetch_next_block() const {
     const auto [leaf, at] = path_[depth_ - 1];
     const uint32_t next = at + direction_;
-    if (next < leaf->node.count() && leaf->child(next) != nullptr) prefetch(leaf->child(next), 256);
+    if (next < leaf->children && leaf->child(next) != nullptr) prefetch(leaf->child(next), 256);
   }
 
   // Indexes are unsigned, so one comparison finds both ends.
@@ -175,7 +175,7 @@ class RunWalk {
       while (depth_ > 0) {
         Step& step = path_[depth_ - 1];
         step.at += direction_;
-        if (step.at < step.cached->node.count()) break;
+        if (step.at < step.cached->node().count()) break;
         depth_ -= 1;
       }
       if (depth_ == 0) table_ += direction_;
@@ -198,7 +198,7 @@ class RunWalk {
   bool push(CachedNode* cached, const Slice* start) {
     if (cached == nullptr) return give_up();
     prefetch(cached, 512);
-    const Node& node = cached->node;
+    const Node node = cached->node();
     const uint32_t first = range_.is_reverse ? node.count() - 1 : 0;
     const uint32_t at = start == nullptr ? first : node.find(*start, kNewestTag);
     path_[depth_++] = {cached, at};
@@ -208,7 +208,7 @@ class RunWalk {
   bool descend(const Slice* start) {
     for (;;) {
       const auto [cached, at] = path_[depth_ - 1];
-      if (cached->node.height() == 0) return enter(sources_.tables.block(table(), *cached, at));
+      if (cached->node().height() == 0) return enter(sources_.tables.block(table(), *cached, at));
       if (!push(sources_.tables.node(table(), *cached, at), start)) return false;
     }
   }

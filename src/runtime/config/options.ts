@@ -116,8 +116,8 @@ export interface ThemisOptions {
    */
   readonly memoryBytes?: number | undefined;
   /**
-   * Memory for values and short ranges that were read, in bytes. Default 64 MiB; a plain store
-   * takes a 64th of the machine's memory if that is more, up to 256 MiB.
+   * Memory for values and short ranges that were read, in bytes. Default 64 MiB. Without it, the
+   * plain stores of a process share a 32nd of the memory if that is more, up to 1 GiB.
    */
   readonly cacheBytes?: number | undefined;
   /** Compresses the state and large values with Snappy. It may change at any open. Default true. */

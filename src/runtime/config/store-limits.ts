@@ -187,8 +187,8 @@ export const applyBytesMax = 1 * MiB;
 
 /** Memory for the caches of values and blocks, in a store with replicas. */
 export const stateCacheBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 64 * MiB });
-/** The same in a plain store, which has no budget to keep and takes more of a large machine. */
-export const plainCacheBytes = shareOfMemory(1 / 32, { least: stateCacheBytes, most: 312 * MiB });
+/** The same for all plain stores of a process together, except those with `cacheBytes`. */
+export const plainCacheBytes = shareOfMemory(1 / 32, { least: stateCacheBytes, most: 1024 * MiB });
 /**
  * The blocks that LevelDB's threads have read last, for all states of a process. The reader of the
  * event loop takes them from there. Without the addon each state has such a cache, which stays

@@ -16,7 +16,7 @@
  * May import: base, config, io, telemetry.
  */
 
-export type { LevelCalls } from './addon.js';
+export type { CacheCalls, LevelCalls } from './addon.js';
 export { checkAddon } from './addon-check.js';
 export { Coder } from './coder.js';
 export type { CodingKernel } from './coding-kernel.js';
@@ -32,6 +32,7 @@ export {
 export type { Kernel } from './kernel.js';
 export { type LoadedKernel, loadKernel } from './load.js';
 export {
+  loadCacheCalls,
   loadDiscard,
   loadFileLock,
   loadFileSystem,

@@ -1,7 +1,7 @@
 /** Loaders of the addon's calls that are no arithmetic: LevelDB, file locks, quotas, memory. */
 
 import { type FileLockCall, type FileSystem, nodeFileSystem } from '../io/index.js';
-import type { Addon, LevelCalls } from './addon.js';
+import type { Addon, CacheCalls, LevelCalls } from './addon.js';
 import { findAddon, findStoreAddon } from './find-addon.js';
 import { needsNoAddon } from './load.js';
 
@@ -30,4 +30,8 @@ export function loadFileSystem(force: string | undefined): FileSystem {
 /** Returns a function that frees the pages of a view, and leaves its contents undefined. */
 export function loadDiscard(force: string | undefined): (bytes: Uint8Array) => void {
   return addonFor(force)?.discard ?? (() => undefined);
+}
+
+export function loadCacheCalls(force: string | undefined): CacheCalls | undefined {
+  return addonFor(force) ?? undefined;
 }

@@ -35,7 +35,6 @@ import {
   guardedStore,
   type KeyValueStore,
   LiveSnapshots,
-  ReadCache,
   Runs,
   rangeDamaged,
   StateControl,
@@ -58,6 +57,7 @@ import type { LogLocation, LogStart } from './log/log-service.js';
 import { commandStream, stagingBytes } from './log/log-terms.js';
 import { WatchHistory } from './log/watch-history.js';
 import { defineMetrics, type EngineMetrics } from './metrics/metric-catalog.js';
+import { openPlainCache } from './plain-cache.js';
 import { PlainStore } from './plain-store.js';
 import { logRepair, stateRepairs } from './start-repairs.js';
 import { findInLog, type LogBacklog } from './state/backlog-reader.js';
@@ -123,7 +123,7 @@ export const openStore = async (
   use: StoreUse = {},
 ): Promise<PlainStore> => {
   const { readOnly, location, kernel, coder, computeThreads, deviceThreads } = options;
-  const { cacheBytes = limits.plainCacheBytes, compression } = options;
+  const { cacheBytes, compression } = options;
   const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, compression, ...use };
   if (!readOnly) return openStoreOn(createNodeBackend(given), options, use);
   const { createReadOnlyBackend } = await import('./backend/read-only-backend.js');
@@ -443,6 +443,8 @@ function syncModeOf(options: ValidatedOptions) {
 async function assemble(opening: StoreOpening, served: ServedFolder): Promise<PlainStore> {
   const { backend, options, shared, metrics, calls, undo } = opening;
   const { log: wal, replicated: log, report, state, repair, renewal } = served;
+  const { cache, close } = openPlainCache(backend, metrics.cachedReads);
+  undo.add(async () => close());
   const blobs = new BlobLayer({
     backend,
     options,
@@ -469,7 +471,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     log,
     state,
     checkpoint,
-    cache: new ReadCache(backend.cacheBytes, metrics.cachedReads),
+    cache,
     blobs,
     commandBytesMax,
     inlineBytesMax: inlineBytesMaxOf(options, commandBytesMax),

@@ -10,8 +10,9 @@
 import type { PaxosGroup } from '../../../protocols/consensus/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import {
+  CacheBudget,
+  type CacheUse,
   MemoryShares,
-  type ReadCacheMeter,
   type Share,
   type SharedBuffer,
 } from '../../../storage/state/index.js';
@@ -41,12 +42,8 @@ export interface GroupBuffers {
 }
 
 /** Receives a group's applied bytes and cache reads, by which the memory is divided. */
-export interface GroupMemory {
+export interface GroupMemory extends CacheUse {
   applied(bytes: number): void;
-  hit(): void;
-  /** May resize, and so empty, any cache of the node. */
-  missed(): void;
-  leave(): void;
 }
 
 interface JoinedGroup {
@@ -62,39 +59,33 @@ const divisionsPerFill = 8;
 export class NodeMemory {
   readonly #plan: MemoryPlan;
   readonly #rings: MemoryShares;
-  readonly #caches: MemoryShares;
+  readonly #caches: CacheBudget;
   readonly #members = new Set<JoinedGroup>();
   readonly #divisionBytes: number;
   #appliedBytes = 0;
-  #misses = 0;
   #isFlushing = false;
   readonly snapshotTurns = new SnapshotTurns();
 
   constructor(plan: MemoryPlan) {
     this.#plan = plan;
     this.#rings = new MemoryShares(plan.ringsBytes);
-    this.#caches = new MemoryShares(plan.cacheBytes);
+    this.#caches = new CacheBudget(() => plan.cacheBytes);
     this.#divisionBytes = Math.min(plan.ringsBytes / divisionsPerFill, limits.acceptBytesMax);
   }
 
   join(buffers: GroupBuffers): GroupMemory {
     const member = { buffers, memtableBytes: 0 };
     const ring = this.#rings.add(buffers.ring);
-    const cache = this.#caches.add(buffers.cache);
+    const cache = this.#caches.join(buffers.cache);
     this.#members.add(member);
     return {
       applied: (bytes) => this.#applied(member, ring, bytes),
-      hit: () => {
-        cache.use++;
-      },
-      missed: () => {
-        cache.use++;
-        if (++this.#misses % limits.cacheMissesPerDivision === 0) this.#caches.divide();
-      },
+      hit: cache.hit,
+      missed: cache.missed,
       leave: () => {
         this.#members.delete(member);
         this.#rings.delete(buffers.ring);
-        this.#caches.delete(buffers.cache);
+        cache.leave();
       },
     };
   }
@@ -230,25 +221,6 @@ export function groupBuffers(
     // A failure of LevelDB also fails its next write, which restores the state.
     flush: () => state.store.compact(noKey, noKey).catch(metrics.countFailure),
   };
-}
-
-/** Wraps `meter`, so that cache reads also count as the group's use of the node's memory. */
-export function usingMemory(meter: ReadCacheMeter, memory: () => GroupMemory): ReadCacheMeter {
-  const both = ({ hits, misses }: ReadCacheMeter['values']) => ({
-    hits: {
-      inc: () => {
-        hits.inc();
-        memory().hit();
-      },
-    },
-    misses: {
-      inc: () => {
-        misses.inc();
-        memory().missed();
-      },
-    },
-  });
-  return { values: both(meter.values), ranges: both(meter.ranges) };
 }
 
 /**

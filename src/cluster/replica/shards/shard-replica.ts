@@ -39,6 +39,7 @@ import {
   restoreGates,
   type StateDoubts,
   type StoreCursor,
+  usingMemory,
   wholeFrom,
 } from '../../../storage/state/index.js';
 import { isStateBroken } from '../../../storage/tables/index.js';
@@ -63,7 +64,7 @@ import type { ValueRepair } from '../values/value-repair.js';
 import { GroupChanges, type ReadJournalChanges } from './group-changes.js';
 import { LeaderCommands } from './leader-commands.js';
 import type { LeaderRuns } from './leader-runs.js';
-import { type GroupMemory, groupBuffers, type NodeMemory, usingMemory } from './node-memory.js';
+import { type GroupMemory, groupBuffers, type NodeMemory } from './node-memory.js';
 import { PreparedWrites, type ShorteningRules } from './prepared-writes.js';
 import { RangeDigests } from './range-digests.js';
 import { ReadBarriers } from './read-barriers.js';
@@ -159,7 +160,7 @@ export class ShardReplica implements StoreReplica {
       prepared: this.#prepared,
     });
     const meter = usingMemory(metrics.cachedReads, () => this.#memory);
-    this.#cache = new ReadCache(backend.cacheBytes, meter);
+    this.#cache = new ReadCache(0, meter, backend.cacheCalls);
     this.#cache.pause();
     this.log.ring.discard = backend.discard;
     const changes = new GroupChanges({

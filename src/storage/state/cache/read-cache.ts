@@ -3,6 +3,7 @@
  * Hot keys may be scattered over far more blocks than fit, so a part holds single values.
  */
 import { assert, KiB, MiB } from '../../../runtime/base/index.js';
+import type { CacheCalls } from '../../../runtime/kernel/index.js';
 import type { LoopReader } from '../kv/loop-reader.js';
 import { KeyGaps } from './key-gaps.js';
 import { type CacheMeter, RecordCache } from './record-cache.js';
@@ -26,10 +27,10 @@ export class ReadCache {
   #valueBytesMax: number;
   #blocks: LoopReader | undefined;
 
-  constructor(bytesMax: number, meter?: ReadCacheMeter) {
+  constructor(bytesMax: number, meter?: ReadCacheMeter, calls?: CacheCalls) {
     this.#bytesMax = bytesMax;
     this.#valueBytesMax = bytesMax;
-    this.values = new RecordCache(bytesMax, meter?.values);
+    this.values = new RecordCache(bytesMax, meter?.values, calls);
     this.rangeMeter = meter?.ranges;
   }
 

@@ -25,6 +25,7 @@
  */
 import { assert, copiedPart, copyBytes, MiB } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { CacheCalls } from '../../../runtime/kernel/index.js';
 import type { Counter } from '../../../runtime/telemetry/index.js';
 import {
   leavesNoValue,
@@ -60,6 +61,8 @@ const recordShare = 1 / 64;
  */
 const doubledShareMax = 1 / 8;
 const doubledBytesMax = 4 * MiB;
+/** Such a buffer is a mapping of its own, and a huge page of 2 MiB is a small part of it. */
+const hugeBytesMin = 32 * MiB;
 /** Maximum records that one insertion moves to the front. */
 const movesMax = 8;
 /** A full cache takes one of this many offers: values that are read often still get in. */
@@ -75,10 +78,13 @@ export interface CacheMeter {
 export class RecordCache {
   #bytesMax: number;
   readonly #meter: CacheMeter | undefined;
-  #memory = Buffer.alloc(0);
+  readonly #calls: CacheCalls | undefined;
+  #memory = Buffer.from(new ArrayBuffer(0));
   #words = new Int32Array(0);
   #versions = new Float64Array(0);
   #heads = new Int32Array(0);
+  /** For each bucket, one of eight bits for each hash in it. Most misses end here. */
+  #filters = new Uint8Array(0);
   #oldest = 0;
   #next = 0;
   #used = 0;
@@ -91,9 +97,10 @@ export class RecordCache {
   #offers = 0;
 
   /** The buffer grows on demand, up to `bytesMax`. */
-  constructor(bytesMax: number, meter?: CacheMeter) {
+  constructor(bytesMax: number, meter?: CacheMeter, calls?: CacheCalls) {
     this.#bytesMax = bytesMax - (bytesMax % bucketBytes);
     this.#meter = meter;
+    this.#calls = calls;
   }
 
   get bytes(): number {
@@ -109,7 +116,7 @@ export class RecordCache {
   resize(bytesMax: number): void {
     this.#bytesMax = bytesMax - (bytesMax % bucketBytes);
     const hasWrapped = this.#oldest !== 0 || this.#next !== this.#used;
-    if (hasWrapped || this.#memory.length > this.#bytesMax) this.#allocate(0);
+    if (hasWrapped || this.#memory.length > this.#bytesMax) this.#free();
   }
 
   /** Offset of the key's record, or -1. Valid until the next call that changes the cache. */
@@ -198,7 +205,7 @@ export class RecordCache {
   /** Disables caching until `resume`, for as long as writes bypass the pending index. */
   pause(): void {
     this.#isPaused = true;
-    this.#allocate(0);
+    this.#free();
   }
 
   resume(): void {
@@ -211,12 +218,26 @@ export class RecordCache {
     this.#meter?.hits.inc();
   }
 
+  /** The collector would free the pages only at its next full collection. */
+  #free(): void {
+    for (const { buffer } of [this.#memory, this.#heads, this.#filters]) {
+      this.#calls?.discard?.(new Uint8Array(buffer));
+    }
+    this.#allocate(0);
+  }
+
   /** Replaces the memory by an empty one. */
   #allocate(length: number): void {
     this.#memory = Buffer.from(new ArrayBuffer(length));
     this.#words = new Int32Array(this.#memory.buffer);
     this.#versions = new Float64Array(this.#memory.buffer);
-    this.#heads = new Int32Array(2 ** Math.ceil(Math.log2(length / bucketBytes))).fill(none);
+    this.#heads = new Int32Array(2 ** Math.ceil(Math.log2(length / bucketBytes)));
+    this.#filters = new Uint8Array(this.#heads.length);
+    if (length >= hugeBytesMin) {
+      this.#calls?.preferHugePages?.(this.#memory);
+      this.#calls?.preferHugePages?.(new Uint8Array(this.#heads.buffer));
+    }
+    this.#heads.fill(none);
     this.#oldest = 0;
     this.#next = 0;
     this.#used = 0;
@@ -224,9 +245,11 @@ export class RecordCache {
 
   #find(keys: Uint8Array, from: number, keyBytes: number, hash: number): number {
     if (this.#used === 0) return none;
+    const bucket = hash & (this.#heads.length - 1);
+    if (((this.#filters[bucket] as number) & filterBit(hash)) === 0) return none;
     const words = this.#words;
     const { length } = this.#memory;
-    let at = this.#heads[hash & (this.#heads.length - 1)] as number;
+    let at = this.#heads[bucket] as number;
     let youngest = this.#used;
     while (at !== none) {
       const age = at < this.#oldest ? at - this.#oldest + length : at - this.#oldest;
@@ -276,6 +299,7 @@ export class RecordCache {
     this.#words[at >> 2] = hash;
     this.#words[(at >> 2) + fields.older] = this.#heads[bucket] as number;
     this.#heads[bucket] = at;
+    (this.#filters[bucket] as number) |= filterBit(hash);
   }
 
   /** Reserves room after the newest record, evicting the oldest ones. */
@@ -319,7 +343,10 @@ export class RecordCache {
     if (isEnd) return false;
     const hash = this.#words[at >> 2] as number;
     const bucket = hash & (this.#heads.length - 1);
-    if (this.#heads[bucket] === at) this.#heads[bucket] = none;
+    if (this.#heads[bucket] === at) {
+      this.#heads[bucket] = none;
+      this.#filters[bucket] = 0;
+    }
     if (!mayMove || (word & (flags.isUsed | flags.isGone)) !== flags.isUsed) return false;
     this.#move(at, bytes, hash);
     return true;
@@ -354,6 +381,11 @@ export class RecordCache {
       this.#link(at, this.#words[at >> 2] as number);
     }
   }
+}
+
+/** From the high bits, since the low ones choose the bucket. */
+function filterBit(hash: number): number {
+  return 1 << (hash >>> 29);
 }
 
 function bytesOf(keyBytes: number, valueBytes: number): number {

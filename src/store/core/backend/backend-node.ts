@@ -22,6 +22,7 @@ import {
 } from '../../../runtime/io/index.js';
 import {
   type LoadedCodingKernel,
+  loadCacheCalls,
   loadCodingKernel,
   loadDiscard,
   loadFileSystem,
@@ -70,8 +71,8 @@ export interface NodeBackendOptions {
   readonly coder: string | undefined;
   readonly computeThreads: number;
   readonly deviceThreads: number;
-  /** Size of the read cache, in bytes. */
-  readonly cacheBytes: number;
+  /** See Backend. */
+  readonly cacheBytes?: number | undefined;
   /** Whether the state's tables are compressed. Default true. */
   readonly compression?: boolean;
   /** Default: a log of its own. */
@@ -183,9 +184,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       }),
     warmNodeLog: (directory) => logs.warmAlone(directory),
     startLog: (start, shared) => logs.start(start, shared, isLight === true),
-    cacheBytes: options.cacheBytes,
-    memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
-    discard: loadDiscard(kernel),
+    ...memoryOf(options),
     repairsTables: tableFiles(kernel) !== null,
     openReadHandle: async (statePath, use) => {
       const store = await openLevelStore(statePath, fileSystem, kernel, { ...options, ...use });
@@ -266,7 +265,6 @@ export function createClusterBackends(
   },
 ): ClusterBackends {
   const compute = shareOfCompute(options.computeThreads);
-  const { cacheBytes } = options.memory;
   // Without the addon an open verifies whole states, which needs all threads.
   const opening = { usesStateThread: tableFiles(options.kernel) !== null };
   const background = createScheduler(
@@ -275,7 +273,6 @@ export function createClusterBackends(
   const member = (events?: EventLog): Backend => {
     const backend = createNodeBackend({
       ...options,
-      cacheBytes,
       events,
       shared: { compute, opening, background },
     });
@@ -342,5 +339,15 @@ function blobDepsOf(
         return reply.result;
       },
     },
+  };
+}
+
+function memoryOf(options: NodeBackendOptions) {
+  const { kernel } = options;
+  return {
+    cacheBytes: options.cacheBytes,
+    memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
+    discard: loadDiscard(kernel),
+    cacheCalls: loadCacheCalls(kernel),
   };
 }

@@ -16,6 +16,7 @@ import type {
   Timing,
 } from '../../../runtime/io/index.js';
 import type {
+  CacheCalls,
   FragmentReads,
   LoadedCodingKernel,
   LoadedKernel,
@@ -84,8 +85,10 @@ export interface Backend extends Runtime {
     start: LogStart,
     shared: Pick<SharedDeps, 'ring' | 'metrics'>,
   ): Promise<StartedLogClient>;
-  /** Size of the read cache of a store, or of all those of a node, in bytes. */
-  readonly cacheBytes: number;
+  /** Bytes of a plain store's read cache; undefined for a share of the process's budget. */
+  readonly cacheBytes: number | undefined;
+  /** Absent without the addon. */
+  readonly cacheCalls?: CacheCalls | undefined;
   /** The memory budget of a node; a plain store uses only `scansBytes`. */
   readonly memory: MemoryPlan;
   /** Frees the pages of a view, if it can; its contents are undefined afterwards. */

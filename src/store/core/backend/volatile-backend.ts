@@ -29,7 +29,7 @@ export function volatileBackends(callTiming: Timing): (options: ValidatedOptions
     repair: (path) =>
       stores.exists(path) ? { kind: 'sound', files: 0, bytes: 0 } : { kind: 'absent' },
   };
-  return ({ cacheBytes = limits.plainCacheBytes, ringBytes }) => {
+  return ({ cacheBytes, ringBytes }) => {
     const inline = createMemoryBackend({
       fileSystem,
       stores,
