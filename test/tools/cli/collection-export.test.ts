@@ -88,7 +88,7 @@ test('only an export loses its apostrophes, and a cell of no type is refused', a
   machine.write('/work/other', Buffer.from("id,v\na,'1\n"));
   machine.write('/work/edited', Buffer.from("id,v,$expiresMs\nb,'1,\nc,TRUE,\nd,007,\n"));
   await run('import c other');
-  assert.match((await run('import c edited')).err, /line 4: "007".*apostrophe/);
+  assert.match((await run('import c edited')).err, /line 4: v is "007".*--types/);
   const lines = ['{"id":"a","v":"\'1"}', '{"id":"b","v":"1"}', '{"id":"c","v":true}', ''];
   assert.equal((await run('scan c')).out.split('\n'), lines);
 });

@@ -16,8 +16,18 @@ async function imported(input: string | Buffer, flags = '', machine = new Machin
   const { records } = await machine.use(async (db) =>
     (await db.collection('c', { key: ['id'] })).page(),
   );
-  return { ...outcome, records };
+  // Most inputs here are written without their last line end.
+  const err = outcome.err.replace(/^line .* has no line end;.*\n/m, '');
+  return { ...outcome, err, mayBeCut: err !== outcome.err, records };
 }
+
+test('a table without its last line end may be cut off', async () => {
+  const ends = await Promise.all(['', '\n'].map((end) => imported(`id,price\n1,15${end}`)));
+  assert.equal(
+    ends.map(({ mayBeCut }) => mayBeCut),
+    [true, false],
+  );
+});
 
 test('every form of a table gives the same records', async () => {
   const records = [
@@ -95,7 +105,8 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['AQ==', 'bytes', Buffer.of(1)],
     ['"a""b"', 'string --quoting escaped', /^(?!.*--quoting escaped).*--quoting double/],
     ['t', 'boolean', true],
-    ['0xDEADBEEF00', 'bytes', /\\x before hexadecimal/],
+    ['0xDEADBEEF00', 'bytes', /--quoting backslash/],
+    ['d41d8cd98f00b204', 'bytes', /if it is hexadecimal/],
     ['\\x01ff', 'bytes', Buffer.of(1, 255)],
     ['0xDEADBEEF01', 'bytes --quoting backslash', Buffer.from('deadbeef01', 'hex')],
     ['test1234', 'bytes --quoting backslash', /--binary-as-hex/],
@@ -122,6 +133,12 @@ test('an export that a spreadsheet has saved needs the types of changed cells', 
     ['8.80123E+12', '', /no value of an export/],
     ['WAHR', '', /true or false/],
     ["'WAHR", '', 'WAHR'],
+    ['null', '--types v:string', null],
+    ['1.105', '', /v is "1.105".*--decimal/],
+    ['1.105', '--types id:number --decimal comma', 1105],
+    ...['TRUE', '=1+1', '007'].map((text): [string, string, string] => {
+      return [text, '--types v:string', text];
+    }),
   ];
   for (const [cell, flags, wanted] of rows)
     await assertValue(`id;v;$expiresMs\n1;${cell};`, flags, wanted);
@@ -236,6 +253,7 @@ test('a value of JSON keeps its text, unless a type states another reading', asy
     await assertValue(input, '--tags fields', [json, '19.90', new Date(1)]);
     await assertValue(input, '--tags types', [value, '19.90', new Date(1)]);
   }
+  await assertValue('{"id":1,"v":{"$$ref":1}}', '--tags types', { $ref: 1 });
 });
 
 test('a fault names its line, and the records before it are stored', async () => {
@@ -243,7 +261,8 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['[{"id":1},\n{"id":2}', /cut off/, 2],
     ['[{"id":1},\n7]', /line 2/, 1],
     ['{"id":1}\n{}\n{"id"\n', /RECORD_INVALID: line 2/, 1],
-    ['id,v\r\n1,"a\r\nb"\r\n2,a,b', /line 4.*3/, 1],
+    ['id,v\r\n1,"a\r\nb"\r\n2,c\r\n3,a,b', /line 5.*3/, 1],
+    ['id,$expiresMs,v\n1,,a', /must stay the last column/, 0],
     ['id,v\n1,a\n2,"b\n3,c', /line 3: a quote never ends.*--quoting none/, 1],
     ['id,v\n1,a\n2,5" disk\n3,c', /line 3: a cell with a quote.*--quoting none/, 1],
     ['id\tv\n1\ta\n2\t"b\n3\tc"', /line 3 to line 4: .*look like rows.*--quoting none/, 1],
@@ -263,7 +282,9 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['id,v,v\n1,a,b', /two columns/, 0],
     ['id,v\n1,a\n2,"b\n3,c\n4,5"', /line 3 to line 5: .*look like rows.*--quoting double/, 1],
     ['id,v\n1,a\n2,"3\\" wide"', /line 3: .*--quoting escaped/, 1],
-    ['{"id":1}\n{"id":2,"v":99999999999999.99}', /line 2: .*v:string.*v:number/, 1],
+    ['{"id":1}\n{"id":2,"v":99999999999999.99}', /line 2: .*v:number.*v:string/, 1],
+    ['| id | v |\n|----|---|\n| A1 | a |\n', /drawn for reading/, 0],
+    [' id | v \n----+---\n A1 | a \n', /drawn for reading/, 0],
     ['{"id":1,"v":41808350290109490}', /line 1: .*v:bigint/, 0],
     [',id\n0,1\nMonday,2', /line 3: column 1 has a value/, 1],
     ['key,language\n1,en\n2,id\n3,de', /header that names id/, 0],
@@ -288,10 +309,11 @@ test('--skip-invalid names a whole record, and stores those around it', async ()
   const rows: [text: string, line: number, flags?: string][] = [
     ...badLines.map((bad): [string, 2] => [lines(bad), 2]),
     ...['7', '"{"', '[{"id":"2"}]', '{}'].map((bad): [string, 2] => [array(bad), 2]),
-    ...['2,é', '\xef\xbb\xbfid,v', '2,b,c'].map((bad): [string, 3] => [table(bad), 3]),
+    ...['2,é', '\xef\xbb\xbfid,v'].map((bad): [string, 3] => [table(bad), 3]),
     [`[log] connected\n${lines('')}`, 1],
     ['[{"id":"1"},null,{"id":"3"},{"id":"4"}]', 1],
     [table(',"a\n1,fake\n7,inner"'), 3, '--quoting double'],
+    [table('2,b,c'), 3, '--quoting double'],
     [table('2'), 3, '--quoting double'],
     [table('2,\x81'), 3, '--charset shift_jis'],
   ];
@@ -332,9 +354,14 @@ test('a record without a known end stops the import, also with --skip-invalid', 
 });
 
 test('no part of a record is stored that a bare line break has cut', async () => {
-  const cut = ['2|Main St\nApt 2', '2|Main St\n\nApt 2', 'Ann\nLee|x'];
+  const cut = ['2|Main St\nApt 2', '2|Main St\n\nApt 2', '2|Fits\nA|B|C', 'Ann\nLee|x'];
   for (const record of cut) {
-    for (const flags of ['', '--skip-invalid', '--skip-invalid --quoting none']) {
+    for (const flags of [
+      '',
+      '--skip-invalid',
+      '--skip-invalid --quoting none',
+      '--skip-invalid --quoting backslash',
+    ]) {
       const { exit, err, records } = await imported(`id|v\n0|a\n1|a\n${record}\n3|c\n`, flags);
       const ids = record.startsWith('2') ? ['0', '1'] : ['0'];
       assert.equal([exit, records.map(({ id }) => id)], [2, ids], err);
@@ -386,7 +413,6 @@ test('a value that may have changed is stored with a warning', async () => {
     [exported(large), '', Number(41808350290109490n), /^$/],
     ['id,v\n1,"{""$set"":[1,1]}"', '--types v:json', new Set([1]), /type jsonb/],
     ['id,v\n1,ab12', '--types v:bytes', Buffer.from('ab12', 'base64'), /as base64/],
-    ['id,v\n1,DEADBEEF', '--types v:bytes', Buffer.from('DEADBEEF', 'base64'), /as base64/],
     ['id,v\n1,1970-01-01 00:00:00.123999Z', berlin, new Date(123), /v was cut/],
     ['id,v\n1,1970-01-01 01:00:00.123000', berlin, new Date(123), /^$/],
     ['id,v\n1,2030-03-31 02:30', berlin, new Date('2030-03-31T01:30Z'), /skips/],

@@ -140,11 +140,12 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
           if (isExport) return;
           if (types.typeOf(path) === 'number')
             return doubt(`${path} was rounded to the digits of a number`);
-          const advice = types.advice(path, 'string', 'bigint', 'number to round it');
+          const advice = types.advice(path, 'number for the nearest one', 'string', 'bigint');
           throw usageError(`${digits} is too long for a number; ${advice}`);
         },
       };
-      const found = parseRecord(line.text, { isEscaped: isExport, conversions, long, types, tags });
+      const [isEscaped, keepsTags] = [isExport || tags === 'types', tags === 'fields'];
+      const found = parseRecord(line.text, { isEscaped, keepsTags, conversions, long, types });
       const record = types.applyTo(found.record, { dialect: null, doubt });
       return { ...found, record, characters: line.text.length };
     });
@@ -201,8 +202,11 @@ async function addCsv(running: RunningImport, input: PeekedInput): Promise<void>
     const parsed = await batches.unlessInvalid(location, () => table.record(row));
     if (parsed === null) continue;
     const imported = { ...parsed, location, characters: row.bytes, isCsv: !isExport };
-    target = await add(running, target, imported, isExport);
+    // A spreadsheet may have changed the types of an export.
+    target = await add(running, target, imported, false);
   }
+  if (location !== '' && input.lacksLineEnd())
+    note(`${location} has no line end; if the file is cut off, so is its last cell`);
 }
 
 /** Returns the target for the next record. */
@@ -220,7 +224,7 @@ async function add(
   }
   const target = given.kind === 'open' ? given : await createTarget(running, given);
   const mismatches = await target.sortedTypes.mismatches(record);
-  // A field may have several types. An export, --as-is and --types state that a type is meant.
+  // A field may have several types. An export as JSON, --as-is and --types state that a type is meant.
   const isMeant = isExport || context.settings.isOn('asIs');
   const wrong = mismatches.filter(
     ({ field, isStored }) => isStored && !isMeant && !types.typeOf(field),

@@ -26,6 +26,8 @@ export interface CsvHeader {
 /** A header of one column gets the first. Databases that write no quotes write tabs. */
 const usualDelimiters = { quoted: [',', ';', '\t', '|'], bare: ['\t', ',', ';', '|'] };
 const headerLineMax = 20;
+/** The line below the header of a table whose cells are padded. */
+const ruler = /^(?=.*[|+])(?=.*---)[-+|:\s]+$/;
 
 /** `head` is the start of the input, and may end within a row. Throws THEMIS_USAGE. */
 export function findHeader(
@@ -52,6 +54,10 @@ export function findHeader(
     // With another delimiter, a tab beside the only name would pass for a space.
     for (const { dialect, cells } of readings.sort((a, b) => b.cells.length - a.cells.length)) {
       const isExport = cells.at(-1) === expiryColumn;
+      if (!isExport && cells.includes(expiryColumn))
+        throw usageError(
+          `${expiryColumn} must stay the last column; move or delete those after it`,
+        );
       const names = cells.map((cell) => utf8Text(cell) ?? cell);
       const columns = isExport ? names.slice(0, -1).map(fieldOfColumn) : spelledAsKey(names, key);
       if (!key.every((field) => columns.includes(field))) continue;
@@ -60,6 +66,8 @@ export function findHeader(
       if (titles.some((title) => filled(firstRow(title, dialect)) >= full)) continue;
       const twice = columns.find((name, at) => name !== '' && columns.indexOf(name) < at);
       if (twice !== undefined) throw usageError(`two columns are named ${twice}; rename one`);
+      if (ruler.test(lines[titleLines + 1] ?? ''))
+        throw usageError('the input is a table that is drawn for reading; write it as CSV or JSON');
       cells.forEach(decodedCell);
       return { dialect, columns, isExport, titleLines, titleBytes };
     }

@@ -2,8 +2,8 @@
  * Turns the rows of CSV into records, as spreadsheets and databases mean them.
  *
  * Invariant: a row that is stored or skipped is one whole record. So the import ends at a row of
- * several lines that a stray quote may have joined, and at a short row that a line break may have
- * cut from its neighbour.
+ * several lines that a stray quote may have joined, and at a row of another length, which a line
+ * break may have cut from its neighbour.
  */
 import { usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
@@ -13,13 +13,14 @@ import {
   type CsvRow,
   csvRows,
   escapedQuotesAdvice,
+  hasQuotes,
   joinedFiles,
   plainQuotesAdvice,
   type Quoting,
 } from './csv-rows.js';
 import { type Doubt, type FieldTypes, type ImportedFields, isTextType } from './field-types.js';
 import { isNullWord, nullAdvice } from './null-words.js';
-import { valueOfCell } from './sheet-cells.js';
+import { expiryColumn, textOfCell, valueOfCell } from './sheet-cells.js';
 import type { PeekedInput } from './utf8-input.js';
 
 interface CsvReading {
@@ -105,12 +106,10 @@ export class CsvTable {
     }
   }
 
-  /** A stated quoting says that the line breaks of a cell are quoted or escaped. */
+  /** Stated quotes say that a line break outside them ends a record. */
   #mayBeFragment({ cells }: CsvRow): boolean {
-    if (this.#isQuotingStated && this.header.dialect.quoting !== 'none') return false;
-    return (
-      cells.length < this.header.columns.length && !this.#fits(cells.length) && !isBlank(cells)
-    );
+    if (this.#isQuotingStated && hasQuotes(this.header.dialect.quoting)) return false;
+    return !this.#fits(cells.length) && !isBlank(cells);
   }
 
   #faultOfFragment(row: CsvRow, previous: CsvRow | null): string {
@@ -174,18 +173,27 @@ export class CsvTable {
   #exported(cells: readonly string[]): CsvRecord {
     const { types, doubt } = this.#reading;
     const { columns, dialect } = this.header;
-    const fields = columns.flatMap((name, at) => {
-      const cell = cells[at];
-      if (!cell) return [];
-      // A spreadsheet saves numbers and dates as its region writes them.
-      const isTyped = types.typeOf(name) !== undefined && /^-?\d/.test(cell);
-      return [[name, isTyped ? cell : valueOfCell(cell)] as const];
-    });
+    const fields = columns.flatMap((name, at) =>
+      cells[at] ? [[name, this.#exportedValue(name, cells[at])] as const] : [],
+    );
     const expiry = cells.at(-1);
     return {
       record: types.applyTo(Object.fromEntries(fields), { dialect, doubt }),
       expiresMs: expiry ? Number(expiry) : undefined,
     };
+  }
+
+  /** A spreadsheet saves numbers and dates as its region writes them, and may drop apostrophes. */
+  #exportedValue(name: string, cell: string): unknown {
+    const { types, doubt } = this.#reading;
+    const { dialect } = this.header;
+    const type = types.typeOf(name);
+    if (type === 'string' && cell !== 'null') return textOfCell(cell);
+    if (type !== undefined && /^-?\d/.test(cell)) return cell;
+    const isRegional = dialect.delimiter !== ',' || types.hasDecimalComma;
+    if (isRegional && /^-?\d+\.\d+$/.test(cell))
+      return types.convert(name, 'number', cell, { dialect, doubt });
+    return valueOfCell(cell, name);
   }
 
   #faultOfLength(length: number): string | null {
@@ -203,6 +211,8 @@ export class CsvTable {
     if (isEscaped && cell === '\\N') return null;
     if (this.#nulls === null && !isQuoted && isNullWord(cell) && isText)
       doubt(`${column} has the string ${cell}; ${nullAdvice(cell)}`);
+    if (/^'[\d=+-]/.test(cell))
+      doubt(`${column} keeps its apostrophe; an export needs its last column, ${expiryColumn}`);
     if (isEscaped) return cell.replace(/\\(.)/gs, (_, next: string) => escapes[next] ?? next);
     if (isQuoted && !this.#isQuotingStated && cell.includes('\\\\'))
       doubt(`${column} keeps a doubled backslash; if Spark wrote the file, add --quoting escaped`);

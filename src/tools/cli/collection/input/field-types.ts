@@ -80,6 +80,10 @@ export class FieldTypes {
     this.#style = style;
   }
 
+  get hasDecimalComma(): boolean {
+    return this.#style.decimal === 'comma';
+  }
+
   typeOf(field: string): FieldType | undefined {
     return this.#types.get(field);
   }
@@ -198,7 +202,9 @@ function parseBytes(text: string, { dialect, doubt }: TextSource): Buffer {
     doubt('has 0x, which was read as no bytes; MySQL may write null so, but not with TO_BASE64');
   if (isHex && (isDump || text.startsWith('\\'))) return Buffer.from(text.slice(2), 'hex');
   if (isDump) throw usageError('dump it with mysql --binary-as-hex, or give the type base64');
-  if (isHex) throw usageError('write \\x before hexadecimal digits, or give the type base64');
+  if (isHex) throw usageError("write \\x for its 0x, or add --quoting backslash for MySQL's dump");
+  if (/^[\da-f]{8,}$/i.test(text))
+    throw usageError('if it is hexadecimal, write \\x before it; else give the type base64');
   const bytes = parseBase64(text);
   if (/^[\da-f]+$/i.test(text))
     doubt('was read as base64; if it is hexadecimal, write \\x and the digits');

@@ -49,10 +49,10 @@ export interface RecordReading {
   /** Gets a sentence for each type that MongoDB has and JavaScript lacks. */
   readonly conversions?: Set<string>;
   readonly long?: LongNumbers;
-  /** Of an import. Unless it reads an export, a tag of Themis needs `tags`, or a field's type. */
+  /** Of an import. Unless it reads an export, a tag of Themis needs a flag, or a field's type. */
   readonly types?: StatedTypes;
-  /** `types` or `fields`: how to read those tags. */
-  readonly tags?: string | null;
+  /** Such tags are plain fields. */
+  readonly keepsTags?: boolean;
 }
 
 export function parseRecord(text: string, reading: RecordReading): ParsedRecord {
@@ -160,7 +160,7 @@ function isObject(json: unknown): json is JsonObject {
 /** Replaces MongoDB's tags by those of Themis. An export of Themis escapes fields of those names. */
 function retagged(json: unknown, reading: RecordReading, path: JsonPath, outer?: string): unknown {
   if (typeof json !== 'object' || json === null) return json;
-  const { isEscaped, types, tags, conversions } = reading;
+  const { isEscaped, types, keepsTags, conversions } = reading;
   const field = fieldAt(path);
   // The type of a field holds for all values within it.
   const type = types?.typeOf(field) ?? outer;
@@ -182,9 +182,9 @@ function retagged(json: unknown, reading: RecordReading, path: JsonPath, outer?:
   const [only = ''] = names.length === 1 ? names : [];
   if (only === '$date') return fromDate(inner(json[only], only), field, types);
   if (isEscaped || types === undefined || type !== undefined) return fields(/^\$\$/);
-  if (!isTag(only, json[only]) || tags === 'fields') return fields(/^\$/);
-  if (tags === 'types') return fields(/^\$\$/);
-  const advice = 'add --tags fields to keep it as a field, or --tags types to read it as a type';
+  if (keepsTags || !isTag(only, json[only])) return fields(/^\$/);
+  const advice =
+    'add --tags fields to keep it as a field, or --tags types if Themis has printed it';
   throw usageError(`${field} has ${only}, which is a type only in an export; ${advice}`);
 }
 
@@ -225,6 +225,6 @@ function fromMongo(tag: string, content: unknown, conversions?: Set<string>): un
     return toTagged(Number(text));
   }
   throw usageError(
-    `no value of a record matches this ${tag} of MongoDB's Extended JSON; convert the field, or leave it out`,
+    `no value of a record matches this ${tag} of MongoDB's Extended JSON; convert its field, or give that the type jsonb to keep it as it is`,
   );
 }

@@ -36,10 +36,15 @@ function unguardedCell(value: unknown): string {
   return isPlain ? value : `'${value}`;
 }
 
+/** The string that a cell shows, without the apostrophes that guard it. */
+export function textOfCell(guarded: string): string {
+  return guarded.replace(guardedFormula, '$1').replace(/^'/, '');
+}
+
 /** Takes a cell that is not empty. Throws THEMIS_USAGE. */
-export function valueOfCell(guarded: string): unknown {
-  const cell = guarded.replace(guardedFormula, '$1');
-  if (cell.startsWith("'")) return cell.slice(1);
+export function valueOfCell(guarded: string, column: string): unknown {
+  const cell = textOfCell(guarded);
+  if (guarded.startsWith("'")) return cell;
   // A spreadsheet saves booleans in capitals.
   if (jsonWord.test(cell)) return JSON.parse(cell.trim().toLowerCase());
   if (wordStart.test(cell) && !foreignBoolean.test(cell)) return cell;
@@ -50,11 +55,11 @@ export function valueOfCell(guarded: string): unknown {
     return parseJson(cell, { isEscaped: true });
   const shown = JSON.stringify(cell.slice(0, 60));
   throw usageError(
-    `${shown} is no value of an export. For a number or date that a spreadsheet has saved, give ` +
-      'the column its type with --types; write a boolean as true or false, and a string after an apostrophe',
+    `${column} is ${shown}, which is no value of an export. If a spreadsheet has saved it, give ` +
+      'the column its type with --types; write a boolean as true or false',
   );
 }
 
 export function fieldOfColumn(cell: string): string {
-  return cell === '' ? '' : String(valueOfCell(cell));
+  return cell === '' ? '' : String(valueOfCell(cell, 'a column'));
 }
