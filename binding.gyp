@@ -86,9 +86,6 @@
         "GCC_OPTIMIZATION_LEVEL": "2",
         "GCC_SYMBOLS_PRIVATE_EXTERN": "YES",
         "MACOSX_DEPLOYMENT_TARGET": "11.0"
-      },
-      "msvs_settings": {
-        "VCCLCompilerTool": { "AdditionalOptions": ["/std:c++17", "/O2"] }
       }
     }
   ]

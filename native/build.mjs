@@ -39,7 +39,6 @@ function nodeGyp() {
       dirname(process.execPath),
       '../lib/node_modules/npm/node_modules/node-gyp/bin/node-gyp.js',
     ),
-    join(dirname(process.execPath), 'node_modules/npm/node_modules/node-gyp/bin/node-gyp.js'),
   ];
   return candidates.find((path) => path && existsSync(path)) ?? null;
 }
@@ -66,14 +65,9 @@ function hasCompiler() {
 
 /** The tool that node-gyp lacked, in words that a person can act on; null if it had all. */
 function missingGypTool(output) {
-  if (process.platform === 'win32') {
-    if (/find Python|Python is not set/i.test(output)) return 'no Python found';
-    if (/find Visual Studio/i.test(output)) return 'no C++ compiler found';
-  } else {
-    if (!hasCompiler()) return 'no C++ compiler found';
-    if (!['python3', 'python'].some(runs)) return 'no Python found';
-    if (!['make', 'gmake'].some(runs)) return 'no make found';
-  }
+  if (!hasCompiler()) return 'no C++ compiler found';
+  if (!['python3', 'python'].some(runs)) return 'no Python found';
+  if (!['make', 'gmake'].some(runs)) return 'no make found';
   if (/ENOTFOUND|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EAI_AGAIN|getaddrinfo|tarball/i.test(output)) {
     return 'no Node headers found';
   }
@@ -82,10 +76,8 @@ function missingGypTool(output) {
 
 /** Null when it worked. Otherwise `output`, and the `missing` tool, which is null if none is. */
 function build() {
-  // On Windows, cmake-js would choose Visual C++, whose flags only binding.gyp has.
-  // Elsewhere it refuses a machine whose compiler has neither of these names.
-  const isCmake =
-    process.platform !== 'win32' && hasCmake() && hasCompiler() && ['g++', 'clang++'].some(runs);
+  // cmake-js refuses a machine whose compiler has neither of these names.
+  const isCmake = hasCmake() && hasCompiler() && ['g++', 'clang++'].some(runs);
   for (const name of isCmake ? ['node-addon-api', 'cmake-js'] : ['node-addon-api']) {
     try {
       createRequire(import.meta.url).resolve(name);
@@ -97,6 +89,10 @@ function build() {
   // An addon older than its sources must not survive a build that fails.
   for (const old of [addon, packed].filter(existsSync)) unlinkSync(old);
   prepareLeveldb();
+  // cmake-js and node-gyp would both choose Visual C++, which cannot compile our LevelDB.
+  if (process.platform === 'win32') {
+    return { missing: 'the addon for Windows is built on Linux', output: '' };
+  }
   if (!isCmake) return buildWithGyp();
   const { addon: built, output } = buildWithCmake('cmake');
   if (built === null) return { missing: null, output };
@@ -107,8 +103,7 @@ function build() {
 function buildWithGyp() {
   const script = nodeGyp();
   if (script === null) {
-    const lacksCompiler = process.platform !== 'win32' && !hasCompiler();
-    return { missing: lacksCompiler ? 'no C++ compiler found' : 'no node-gyp found', output: '' };
+    return { missing: hasCompiler() ? 'no node-gyp found' : 'no C++ compiler found', output: '' };
   }
   const result = spawnSync(
     process.execPath,

@@ -3,16 +3,6 @@
 
 #include "../leveldb/leveldb.h"
 
-#ifndef THEMIS_LEVELDB
-
-namespace themis::binding {
-
-void add_compression(Napi::Env, Napi::Object) {}
-
-}  // namespace themis::binding
-
-#else
-
 #include <snappy.h>
 
 #include <memory>
@@ -81,5 +71,3 @@ void add_compression(Napi::Env env, Napi::Object exports) {
 }
 
 }  // namespace themis::binding
-
-#endif

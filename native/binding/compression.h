@@ -5,7 +5,7 @@
 
 namespace themis::binding {
 
-// Adds `snappy`, unless the addon is built without LevelDB:
+// Adds `snappy`:
 //   compress(bytes)              a new Buffer with one Snappy block
 //   decompress(block, target)    false unless the block is sound and fills `target` exactly
 void add_compression(Napi::Env env, Napi::Object exports);

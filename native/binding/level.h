@@ -8,7 +8,7 @@ namespace themis::binding {
 
 struct Level;  // an open handle
 
-// The functions as an object; nothing where the addon was built without LevelDB.
+// Adds `level`, an object with the functions.
 void add_level(Napi::Env env, Napi::Object exports);
 
 }  // namespace themis::binding

@@ -2,7 +2,6 @@
 // Its sources are the patched copy that sources.mjs makes.
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include "../kernel/kernel.h"
 // The patches call these.
 #include "ended_records.h"
@@ -64,4 +63,3 @@ uint32_t AcceleratedCRC32C(uint32_t crc, const char* bytes, size_t length) {
 
 }  // namespace port
 }  // namespace leveldb
-#endif

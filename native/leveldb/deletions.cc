@@ -1,7 +1,6 @@
 // Probes read LevelDB's internal entries: all versions and tombstones, of memtables and tables.
 #include "deletions.h"
 
-#ifdef THEMIS_LEVELDB
 #include <algorithm>
 #include <memory>
 
@@ -246,4 +245,3 @@ Status Deletions::compact(DBImpl& db, DeletionStep& step) {
 }
 
 }  // namespace themis::store
-#endif

@@ -13,7 +13,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdint>
 #include <mutex>
 #include <string>
@@ -69,4 +68,3 @@ class Deletions {
 };
 
 }  // namespace themis::store
-#endif

@@ -4,7 +4,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -44,4 +43,3 @@ class WithoutEndedRecords : public FlushIterator {
 };
 
 }  // namespace themis::store
-#endif

@@ -1,7 +1,6 @@
 // LevelDB's Env, with our own locks, tables and deletions, and Snappy.
 #include "environment.h"
 
-#ifdef THEMIS_LEVELDB
 #include <algorithm>
 #include <mutex>
 #include <string>
@@ -182,4 +181,3 @@ std::unique_ptr<FolderEnvironment> new_environment(std::shared_ptr<leveldb::Cach
 }
 
 }  // namespace themis::store
-#endif

@@ -3,7 +3,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <atomic>
 #include <memory>
 
@@ -31,4 +30,3 @@ std::unique_ptr<FolderEnvironment> new_environment(std::shared_ptr<leveldb::Cach
 void end_deletions();
 
 }  // namespace themis::store
-#endif

@@ -3,7 +3,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdlib>
 #include <memory>
 
@@ -31,4 +30,3 @@ class FlushIterator : public leveldb::Iterator {
 };
 
 }  // namespace themis::store
-#endif

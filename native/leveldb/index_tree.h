@@ -26,7 +26,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -112,4 +111,3 @@ class IndexTree {
 };
 
 }  // namespace themis::store
-#endif

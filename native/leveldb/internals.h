@@ -3,7 +3,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #pragma GCC diagnostic ignored "-Wsign-compare"
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
@@ -103,4 +102,3 @@ class HeldVersion {
 };
 
 }  // namespace themis::store
-#endif

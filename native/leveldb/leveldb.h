@@ -1,11 +1,7 @@
-// LevelDB's interface, from the patched copy of classic-level's sources. Without them, and with
-// Visual C++, THEMIS_LEVELDB is not defined, and the addon has no store of its own.
+// LevelDB's interface, from the patched copy of classic-level's sources.
 #pragma once
 
 #include "../system.h"
-
-#if !defined(_MSC_VER) && __has_include("db/db_impl.h")
-#define THEMIS_LEVELDB
 
 #define LEVELDB_PLATFORM_POSIX 1
 #define SNAPPY 1
@@ -48,4 +44,3 @@ inline leveldb::ReadOptions read_options(const leveldb::Snapshot* at = nullptr) 
 }
 
 }  // namespace themis::store
-#endif

@@ -1,7 +1,6 @@
 // Works on LevelDB's versions: the sets of tables that its MANIFEST describes.
 #include "levels.h"
 
-#ifdef THEMIS_LEVELDB
 #include <unistd.h>
 
 #include <algorithm>
@@ -238,4 +237,3 @@ Status link_tables(leveldb::DB& db, const std::string& folder, const std::string
 }
 
 }  // namespace themis::store
-#endif

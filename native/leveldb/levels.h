@@ -3,7 +3,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <string>
 #include <vector>
 
@@ -75,4 +74,3 @@ leveldb::Status link_tables(leveldb::DB& db, const std::string& folder, const st
                             const std::string& key, std::string& value);
 
 }  // namespace themis::store
-#endif

@@ -1,7 +1,6 @@
 // The patch 50 and the reader call these.
 #include "order.h"
 
-#ifdef THEMIS_LEVELDB
 #include "internals.h"
 // After the header that silences their warnings.
 #include "db/filename.h"
@@ -59,4 +58,3 @@ Status NewestVersion::result(leveldb::ValueSink& value) const {
 }
 
 }  // namespace themis::store
-#endif

@@ -16,7 +16,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdint>
 #include <string>
 
@@ -55,4 +54,3 @@ class NewestVersion {
 };
 
 }  // namespace themis::store
-#endif

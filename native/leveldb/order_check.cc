@@ -1,7 +1,6 @@
 // Merges the levels by key, and compares the sequence numbers of the keys that several have.
 #include "order_check.h"
 
-#ifdef THEMIS_LEVELDB
 #include <algorithm>
 #include <memory>
 #include <vector>
@@ -144,4 +143,3 @@ Status check_order(const Store& store, uint64_t bytes_max, OrderStep& step) {
 }
 
 }  // namespace themis::store
-#endif

@@ -3,7 +3,6 @@
 
 #include "store.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdint>
 #include <string>
 
@@ -21,4 +20,3 @@ struct OrderStep {
 leveldb::Status check_order(const Store& store, uint64_t bytes_max, OrderStep& step);
 
 }  // namespace themis::store
-#endif

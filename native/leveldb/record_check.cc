@@ -1,7 +1,6 @@
 // Reads past the cache of blocks, which it would only flood.
 #include "record_check.h"
 
-#ifdef THEMIS_LEVELDB
 #include <algorithm>
 #include <vector>
 
@@ -134,4 +133,3 @@ Status check_table(const std::string& folder, uint64_t number, uint64_t table_by
 }
 
 }  // namespace themis::store
-#endif

@@ -4,7 +4,6 @@
 
 #include "store.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdint>
 #include <string>
 
@@ -45,4 +44,3 @@ leveldb::Status check_table(const std::string& folder, uint64_t number, uint64_t
                             uint64_t& wrong_records);
 
 }  // namespace themis::store
-#endif

@@ -1,7 +1,6 @@
 // A job may stand in the queues of both threads; the first one that reaches it runs it.
 #include "scheduler.h"
 
-#ifdef THEMIS_LEVELDB
 #include <pthread.h>
 #include <unistd.h>
 #ifdef THEMIS_LINUX
@@ -140,4 +139,3 @@ void Scheduler::hold() {
 }
 
 }  // namespace themis::store
-#endif

@@ -10,7 +10,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <memory>
 
 namespace themis::store {
@@ -37,4 +36,3 @@ class Scheduler {
 };
 
 }  // namespace themis::store
-#endif

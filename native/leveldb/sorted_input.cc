@@ -1,7 +1,6 @@
 // The patches 92 to 94 call these.
 #include "sorted_input.h"
 
-#ifdef THEMIS_LEVELDB
 #include <memory>
 
 #include "flush_iterator.h"
@@ -148,4 +147,3 @@ leveldb::Status join_tables(leveldb::DB& opened, bool& has_joined) {
 }
 
 }  // namespace themis::store
-#endif

@@ -13,7 +13,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <string>
 #include <vector>
 
@@ -70,4 +69,3 @@ Join next_join(const std::vector<leveldb::FileMetaData*>* files, const leveldb::
 leveldb::Status join_tables(leveldb::DB& db, bool& has_joined);
 
 }  // namespace themis::store
-#endif

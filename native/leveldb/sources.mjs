@@ -2,8 +2,7 @@
  * Makes our LevelDB: copies the sources of LevelDB and Snappy that classic-level brings along,
  * checks them against sources.sha256, and applies patches/ in the order of their names.
  *
- * As a program, it prints the folders to include from (binding.gyp). There are none where the
- * sources are missing; the addon is then built without LevelDB (leveldb.h).
+ * As a program, it prints the folders to include from (binding.gyp).
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -14,22 +13,10 @@ import { applyHunks, parseDiff } from './unified-diff.mjs';
 export const patchFolder = join(import.meta.dirname, 'patches');
 export const buildFolder = join(import.meta.dirname, '..', '..', 'build');
 
-/** The folder `deps` of classic-level, or null. */
-function originalFolder() {
-  try {
-    const manifest = createRequire(import.meta.url).resolve('classic-level/package.json');
-    const folder = join(dirname(manifest), 'deps');
-    return existsSync(folder) ? folder : null;
-  } catch (error) {
-    if (error.code === 'MODULE_NOT_FOUND') return null;
-    throw error;
-  }
-}
-
 /** The pinned files, as a map from their path in the copy to their text. */
 function originalSources() {
-  const folder = originalFolder();
-  if (folder === null) throw new Error('The sources of classic-level are missing. Run `npm ci`.');
+  const manifest = createRequire(import.meta.url).resolve('classic-level/package.json');
+  const folder = join(dirname(manifest), 'deps');
   const pins = readFileSync(join(import.meta.dirname, 'sources.sha256'), 'utf8');
   const files = new Map();
   for (const pin of pins.trim().split(/\r?\n/)) {
@@ -90,7 +77,6 @@ export function writeSources(folder, files) {
 
 /** Brings build/leveldb up to date, and returns the folders to include from. */
 export function prepareLeveldb() {
-  if (originalFolder() === null) return [];
   return writeSources(join(buildFolder, 'leveldb'), patchedSources());
 }
 

@@ -3,7 +3,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 namespace themis::store {
 
 // The first byte of the state's own keys. The second one says which list they belong to.
@@ -19,4 +18,3 @@ inline constexpr char kReservedStart[] =
 inline bool is_reserved(leveldb::Slice key) { return key.compare(kReservedStart) >= 0; }
 
 }  // namespace themis::store
-#endif

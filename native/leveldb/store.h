@@ -8,7 +8,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -178,4 +177,3 @@ class Scan {
 };
 
 }  // namespace themis::store
-#endif

@@ -1,7 +1,6 @@
 // Builds tables as a compaction does, and enters them into the MANIFEST in its place.
 #include "table_load.h"
 
-#ifdef THEMIS_LEVELDB
 #include "internals.h"
 #include "levels.h"
 #include "reader/record.h"
@@ -196,4 +195,3 @@ Status TableLoad::add_table() {
 }
 
 }  // namespace themis::store
-#endif

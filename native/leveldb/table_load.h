@@ -13,7 +13,6 @@
 
 #include "store.h"
 
-#ifdef THEMIS_LEVELDB
 #include <memory>
 #include <string>
 
@@ -54,4 +53,3 @@ class TableLoad {
 };
 
 }  // namespace themis::store
-#endif

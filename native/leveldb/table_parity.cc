@@ -1,7 +1,6 @@
 // Writes the parity of a table, and repairs a table by it.
 #include "table_parity.h"
 
-#ifdef THEMIS_LEVELDB
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -308,4 +307,3 @@ TableCondition repair_table(int descriptor, const std::string& name, Pages& rebu
 }
 
 }  // namespace themis::store
-#endif

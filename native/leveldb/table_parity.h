@@ -20,7 +20,6 @@
 
 #include "leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include <cstdint>
 #include <map>
 #include <string>
@@ -57,4 +56,3 @@ bool write_at(int descriptor, const char* bytes, size_t length, uint64_t offset)
 bool sync_file(int descriptor, int (*sync)(int));
 
 }  // namespace themis::store
-#endif

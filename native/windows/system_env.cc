@@ -1,7 +1,7 @@
 // Logs, the MANIFEST, the lock and the background thread. leveldb/table_file.cc has the tables.
 #include "../leveldb/leveldb.h"
 
-#if defined(THEMIS_LEVELDB) && defined(_WIN32)
+#ifdef _WIN32
 #include <cerrno>
 #include <chrono>
 #include <condition_variable>

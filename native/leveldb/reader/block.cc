@@ -1,7 +1,6 @@
 // Decodes and searches data blocks.
 #include "../leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include "../index_node.h"
 #include "block.h"
 
@@ -168,4 +167,3 @@ LooseItem<CachedBlock> BlockDecoder::lay_out(leveldb::SequenceNumber newest) con
 }
 
 }  // namespace themis::store
-#endif

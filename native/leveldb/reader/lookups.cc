@@ -1,7 +1,6 @@
 // Searches the sources for keys, from the newest source on.
 #include "../leveldb.h"
 
-#ifdef THEMIS_LEVELDB
 #include "../order.h"
 #include "../table_file.h"
 #include "lookups.h"
@@ -123,4 +122,3 @@ void look_up(const Sources& sources, Lookup* first, size_t count) {
 }
 
 }  // namespace themis::store
-#endif

@@ -114,11 +114,12 @@ testAddon('a changed patch is applied again; a mismatch fails and leaves no addo
   assert.not(existsSync(addon));
 });
 
-test('without the sources of classic-level there is nothing to include', () => {
+test('without the sources of classic-level the build fails, and names them', () => {
   const folder = checkout();
   rmSync(join(folder, 'node_modules/classic-level/deps'), { recursive: true });
-  const { status, stdout } = run(folder, undefined, 'native/leveldb/sources.mjs');
-  assert.equal([status, stdout.trim()], [0, '']);
+  const { status, stderr } = run(folder, undefined, 'native/build.mjs');
+  assert.is(status, 1);
+  assert.match(stderr, /ENOENT.*classic-level.deps/);
 });
 
 const withGit = testIf(spawnSync('git', ['--version']).status === 0, 'git');
