@@ -28,8 +28,8 @@ export const historyBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a node that rejoins empty keeps no history for a watch',
-    file: 'src/cluster/member/embedded/cluster-store.js',
-    find: 'isWatched && !deps.options.readOnly',
+    file: 'src/cluster/member/start/node-process.js',
+    find: 'other.vitals?.isUnwatched !== true',
     replace: 'false',
     test: 'test/cluster/replica/node-rest.test.js',
     expects: 'the mark of a watch keeps the logs',
