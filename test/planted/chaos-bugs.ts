@@ -82,7 +82,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a delete is acknowledged and never sent',
-    file: 'src/api/level/store-level.js',
+    file: 'src/api/level/store-calls.js',
     find: 'store.delete(key)',
     replace: 'Promise.resolve()',
     words: 'no-faults',

@@ -97,6 +97,16 @@ export const callOrder: Topic = {
     }
   },
 
+  'a chained batch deletes the key of a sibling': async ({ db, prefix }) => {
+    const [own, sibling] = [db.sublevel([prefix, 'a']), db.sublevel([prefix, 'b'])];
+    await all([own.put('k', 'v'), sibling.put('k', 'v')]);
+    await own
+      .batch()
+      .del('k', { sublevel: wrong<never>(sibling) })
+      .write();
+    assert.equal([await own.get('k'), await sibling.get('k')], ['v', undefined]);
+  },
+
   'a new sublevel emits its events, and its calls wait for a postopen hook': async (trial) => {
     const seen: string[] = [];
     const [plain, hooked] = [trial.db.sublevel(trial.prefix), trial.db.sublevel(trial.prefix)];

@@ -26,6 +26,12 @@ export const exceptions: readonly Exception[] = [
     reason: 'a migration gets `any`: a program may give old records any type of its own, or none',
   },
   {
+    rule: 'banned',
+    subject: 'src/api/level/coded-errors.ts',
+    reason:
+      "a closed or busy object fails with Level's plain error, as in abstract-level's own code",
+  },
+  {
     rule: 'size',
     subject: 'src/runtime/base/errors.ts',
     reason: 'a registry reads as a table: one line for a code, its traits and when it is raised',

@@ -45,8 +45,9 @@ import {
   checkWrite,
   clearedRange,
   coded,
+  defaultTtl,
+  emitClear,
   expectedVersion,
-  hookedOperations,
   isHooked,
   type KeyOptions,
   levelIn,
@@ -57,14 +58,13 @@ import {
   parentOf,
   quotedKey,
   type RunWrites,
+  StoredOperations,
   storedRange,
   versionConflict,
   type WriteConditions,
-  type WriteEvents,
   withFence,
 } from '../level/index.js';
 import { CallOrder, type PendingCall } from './call-order.js';
-import { defaultTtl } from './sublevel-lifetimes.js';
 
 type LimitedOptions = KeyOptions & { readonly limit?: number };
 
@@ -85,7 +85,7 @@ export class CallbackWrites implements RunWrites {
   readonly #clock: Clock;
   readonly #beganMs: number;
   readonly #arbitration: LeaseArbitration;
-  #writeEvents: WriteEvents | null = null;
+  #stored: StoredOperations | null = null;
   #clearEvents: (readonly [AnyLevel, object])[] | null = null;
   #pending = 0;
   #onNonePending: Waiters | null = null;
@@ -135,8 +135,8 @@ export class CallbackWrites implements RunWrites {
       }
       // A batch may have no operation to carry its lease.
       this.requireLease(options);
-      this.#writeEvents ??= new Map();
-      const encoded = hookedOperations(level, given, options, this.#writeEvents);
+      this.#stored ??= new StoredOperations('transaction');
+      const encoded = this.#stored.of(level, given, options);
       const { operations, conditions, fences } = checkedWrite(encoded, this.#clock);
       for (const fence of fences) this.fences = withFence(this.fences, fence);
       return this.#applyInOrder(operations, conditions, update);
@@ -166,10 +166,6 @@ export class CallbackWrites implements RunWrites {
     });
     this.#clearEvents ??= [];
     this.#clearEvents.push([level, options]);
-    // The database of a sublevel emits the event too, with the stored keys.
-    if ('db' in level) {
-      this.#clearEvents.push([level.db as AnyLevel, { ...range, limit, keyEncoding: 'buffer' }]);
-    }
   }
 
   async #deleteAll(range: KeyRange, limit: number): Promise<void> {
@@ -328,11 +324,8 @@ export class CallbackWrites implements RunWrites {
 
   /** Emits the events `clear`, and one event `write` at each level, after the commit. */
   committed(): void {
-    if (this.#clearEvents === null && this.#writeEvents === null) return;
-    for (const [level, options] of this.#clearEvents ?? []) level.emit('clear', options);
-    for (const [level, operations] of this.#writeEvents ?? []) {
-      if (operations.length > 0) level.emit('write', operations);
-    }
+    for (const [level, options] of this.#clearEvents ?? []) emitClear(level, options);
+    this.#stored?.emit();
   }
 
   /** Applies a write now, or a copy of it after the pending calls on its keys. */

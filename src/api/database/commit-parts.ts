@@ -8,6 +8,7 @@ import {
   type AnyLevel,
   callOptions,
   checkAmount,
+  defaultTtl,
   expectedVersion,
   foreignSublevel,
   isOptions,
@@ -20,7 +21,6 @@ import {
 } from '../level/index.js';
 import { type CommitTarget, commitPart, type ModulePart } from './commit-types.js';
 import { counterForm } from './increment-options.js';
-import { defaultTtl } from './sublevel-lifetimes.js';
 
 /** The fields of any operation, as a program without types may give them. */
 export interface GivenOperation extends Lifetime {

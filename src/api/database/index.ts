@@ -50,7 +50,6 @@ export {
   type SublevelMethods,
   type SublevelOf,
 } from './sublevel.js';
-export { defaultTtl } from './sublevel-lifetimes.js';
 export {
   entryUsage,
   openFolder,

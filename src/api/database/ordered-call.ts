@@ -25,9 +25,7 @@ import {
   checkSignal,
   type EncodedOperation,
   isListened,
-  rootOf,
-  type StoreLevel,
-  writeEvents,
+  writeOrderOf,
 } from '../level/index.js';
 
 /** Key of the database's method that runs an OrderedCall. */
@@ -128,8 +126,7 @@ export function afterSentWrites<T>(
     if (!isListened(level)) return;
     // A read waits for that put's commit. In one batch, their events could change places.
     const read = readingWork(async (attempt) => void (await attempt.getMany([key], true)));
-    const events = (rootOf(level) as StoreLevel<unknown, unknown>)[writeEvents];
-    await events.ordered(runOwnTransaction(transactions, read));
+    await writeOrderOf(level).ordered(runOwnTransaction(transactions, read));
   };
   return abortable(signal, wait).then(transact);
 }

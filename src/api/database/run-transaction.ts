@@ -20,7 +20,8 @@ import { codeOf, invalid, must, ThemisError } from '../../runtime/base/index.js'
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { excuse, kinds, unmeasured } from '../../runtime/slo/index.js';
-import type { KeyEntry, PublicStore } from '../../store/contract/index.js';
+import { ownKey } from '../../storage/state/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
 import { runOwnTransaction } from '../../store/writes/index.js';
 import {
   abortable,
@@ -28,15 +29,16 @@ import {
   callOptions,
   checkSignal,
   checkWriteBeside,
+  codecOf,
   hasSpoiledItself,
   inheritedScope,
   isHooked,
   keptKey,
+  levelIn,
   noSignal,
   noteInheritedWrite,
   ownOptions,
   ownScope,
-  readsBy,
   sendCommit,
 } from '../level/index.js';
 import { CallbackWrites } from './callback-writes.js';
@@ -319,15 +321,13 @@ export function readEntry<K, V>(
     return tx.getEntry(kept(), options);
   };
   const transact = () => runOwnTransaction(transactions, readingWork(run));
-  if (store.getEntry === undefined) return transact();
-  let entry: KeyEntry | null | undefined;
-  const get = async (stored: Uint8Array): Promise<Buffer | undefined> => {
-    entry = await store.getEntry?.(stored);
-    return entry?.value;
-  };
-  // As in a transaction, abstract-level validates the call, encodes the key and decodes the value.
-  return db.get(key, { ...options, [readsBy]: get } as object).then((value) => {
-    if (!entry) return transact();
+  const level = levelIn(db, options);
+  if (store.getEntry === undefined || level.status !== 'open') return transact();
+  const codec = codecOf(level, options);
+  const stored = ownKey(codec.key(key));
+  return store.getEntry(stored).then((entry) => {
+    if (entry === null) return transact();
+    const value = codec.decodeValue(entry.value, stored) as V | undefined;
     if (value === undefined) return undefined;
     return { value, version: entry.version, expiresMs: entry.expiresMs || undefined };
   });

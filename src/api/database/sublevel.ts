@@ -20,16 +20,9 @@ import {
   type AnyLevel,
   addEncodings,
   callOptions,
-  chainedBatch,
   checkGuard,
-  directScan,
-  endOfSublevel,
-  entryFormOf,
-  forParent,
-  forwarded,
-  guardCalls,
+  defineLevelMethods,
   guardHooks,
-  type IteratorOptions,
   isHooked,
   isOptions,
   type KeyOptions,
@@ -38,15 +31,11 @@ import {
   ownOptions,
   type PutStreamOptions,
   type RunningCalls,
-  rootOf,
-  type ScanName,
-  type StoreLevel,
   type StreamOptions,
   shown,
   versionOfWrite,
   withEncodings,
   withStrictDefaults,
-  writeEvents,
 } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type {
@@ -66,7 +55,6 @@ import {
   type RangeOptions,
   type SpanArguments,
 } from './range-methods.js';
-import { timeWritesOf } from './sublevel-lifetimes.js';
 import { type Transaction, updating } from './transaction.js';
 import type { Watch } from './watch.js';
 
@@ -144,21 +132,10 @@ interface RootDatabase<K, V>
 /** Events that show whether a sublevel closes and opens with its parent. */
 const statusEvents: readonly string[] = ['opening', 'open', 'closing', 'closed'];
 
-const base: Record<'_open' | '_clear', (options: object) => Promise<void>> &
-  Record<`_${ScanName}`, (options: object) => object> & { _close(): Promise<void> } = Reflect.get(
+const base: { _open(options: object): Promise<void>; _close(): Promise<void> } = Reflect.get(
   AbstractSublevel,
   'prototype',
 ) as never;
-
-/** A bound that `prefixKey` replaces by the end of the sublevel. */
-const afterLastKey = Buffer.alloc(0);
-
-/** Without an upper bound, abstract-level includes the parent's key that follows the sublevel. */
-function withEnd(options: object): object {
-  const range: { lt?: unknown; lte?: unknown } = options;
-  if (range.lte === undefined) range.lt ??= afterLastKey;
-  return range;
-}
 
 /**
  * Invariants:
@@ -174,7 +151,7 @@ export class ThemisSublevel<Parent, K, V>
 {
   declare hooks: LevelHooks<this>;
   static {
-    guardCalls(ThemisSublevel.prototype);
+    defineLevelMethods(ThemisSublevel.prototype);
   }
 
   /** Time to live of values that are put without a `ttlMs`; undefined for none. */
@@ -185,7 +162,7 @@ export class ThemisSublevel<Parent, K, V>
   readonly #resources = new Set<AbstractResource>();
   /** True from the end of `_open` to `_close`. */
   #isOpen = false;
-  /** True until the first call, open or close. */
+  /** True until the first open or close, or a call that waits or leaves a resource. */
   #isNew = true;
   /** Set if the first open was skipped. Settles after the hooks and events of that open. */
   #announced: Promise<void> | null = null;
@@ -207,11 +184,7 @@ export class ThemisSublevel<Parent, K, V>
     this.#root = root as RootDatabase<K, V>;
     this.#running = running;
     this.ttlMs = ttlMs ?? (parent instanceof ThemisSublevel ? parent.ttlMs : undefined);
-    if (this.ttlMs !== undefined) timeWritesOf(this, ttlOf);
-    this.on('newListener', (event: string) => {
-      (rootOf(this) as StoreLevel<unknown, unknown>)[writeEvents].noteListener(event);
-      this.#attach(statusEvents.includes(event));
-    });
+    this.on('newListener', (event: string) => this.#attach(statusEvents.includes(event)));
     this.on('removeListener', () => this.#attach());
     // abstract-level opens a level through the global function, which fake timers hold back.
     if (globalThis.queueMicrotask !== queueMicrotask) queueMicrotask(() => this.#openOnce());
@@ -242,15 +215,9 @@ export class ThemisSublevel<Parent, K, V>
     return super.close();
   }
 
-  override prefixKey(key: string, format: 'utf8', local?: boolean): string;
-  override prefixKey(key: Buffer, format: 'buffer', local?: boolean): Buffer;
-  override prefixKey(key: Uint8Array, format: 'view', local?: boolean): Uint8Array;
-  override prefixKey(key: unknown, format: string, local?: boolean): unknown {
-    if (key === afterLastKey) return endOfSublevel(this.prefix);
-    return super.prefixKey(key as Buffer, format as 'buffer', local);
-  }
-
   override attachResource(resource: AbstractResource): void {
+    // The parent may close within this tick, and must then close the resource.
+    if (this.#parent.status === 'open') this.#skipOpen();
     super.attachResource(resource);
     this.#resources.add(resource);
     this.#attach();
@@ -327,7 +294,7 @@ export class ThemisSublevel<Parent, K, V>
     const [by, given] = withAmount(rest);
     callOptions.increment.check(given, isHooked(this as AnyLevel));
     const options = this.#here(ownOptions(given));
-    // abstract-level refuses this read with its own error, as it would a put.
+    // The read is refused with Level's error, as a put would be.
     if (this.status === 'closing' || this.status === 'closed') await this.has(key);
     if (this.status !== 'opening') return this.#root.increment(key, by, options);
     // The sublevel may have deferred earlier writes, which this one must not overtake.
@@ -398,42 +365,6 @@ export class ThemisSublevel<Parent, K, V>
     return base._close.call(this);
   }
 
-  _get(key: Uint8Array, options: object): Promise<unknown> {
-    return forwarded(() => this.#parent.get(key, options));
-  }
-
-  _put(key: Uint8Array, value: Uint8Array, options: object): Promise<void> {
-    return forwarded(() => this.#parent.put(key, value, options));
-  }
-
-  _del(key: Uint8Array, options: object): Promise<void> {
-    return forwarded(() => this.#parent.del(key, options));
-  }
-
-  _batch(operations: never[], options: object): Promise<void> {
-    return forwarded(() => this.#parent.batch(operations, forParent(options)));
-  }
-
-  _clear(options: object): Promise<void> {
-    return forwarded(() => base._clear.call(this, withEnd(options)));
-  }
-
-  _iterator(options: object): object {
-    return this.#scan('iterator', options);
-  }
-
-  _keys(options: object): object {
-    return this.#scan('keys', options);
-  }
-
-  _values(options: object): object {
-    return this.#scan('values', options);
-  }
-
-  _chainedBatch(): object {
-    return chainedBatch(this);
-  }
-
   _sublevel<SubK, SubV>(
     name: string,
     options: AbstractSublevelOptions<SubK, SubV>,
@@ -452,7 +383,7 @@ export class ThemisSublevel<Parent, K, V>
   }
 
   /**
-   * Opens a new sublevel within this call. abstract-level defers calls by a private status, which
+   * Opens a new sublevel within this call. abstract-level keeps a private status, which
    * only a failed close sets to 'open' synchronously. So this method makes a close fail.
    */
   #skipOpen(): void {
@@ -505,15 +436,6 @@ export class ThemisSublevel<Parent, K, V>
       !Reflect.get(this.hooks.postopen, 'noop');
     if (isNeeded) this.#parent.attachResource(this);
     else this.#parent.detachResource(this);
-  }
-
-  #scan(name: ScanName, options: object): object {
-    const root = rootOf(this) as StoreLevel<unknown, unknown>;
-    const direct = root[directScan](this, name, options as IteratorOptions);
-    if (direct !== null) return direct;
-    // abstract-level reads through an iterator of the database, which lacks these encodings.
-    const own = Object.assign(options, { entryForm: entryFormOf(options) });
-    return base[`_${name}`].call(this, withEnd(own));
   }
 
   /** The options with which a method of the root database acts on this sublevel. */
@@ -573,9 +495,4 @@ export function reservedSublevel<K, V>(
   options: { readonly keyEncoding: unknown; readonly valueEncoding: unknown },
 ): SublevelOf<unknown, K, V> {
   return db.sublevel(name, { ...options, [isReserved]: true }) as SublevelOf<unknown, K, V>;
-}
-
-/** The default time to live of a level. */
-export function ttlOf(level: unknown): number | undefined {
-  return level instanceof ThemisSublevel ? level.ttlMs : undefined;
 }

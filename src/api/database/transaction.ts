@@ -1,6 +1,6 @@
 /**
  * Argument of the callback of `db.transaction`: reads and writes as on the database, in its
- * encodings or in those of a sublevel. Reads go through abstract-level, with the transaction among
+ * encodings or in those of a sublevel. Reads go through the level, with the transaction among
  * their options; writes pass the hooks at the call, and are kept until the commit.
  */
 import { isUtf8 } from 'node:buffer';
@@ -452,7 +452,7 @@ export class Transaction<K = string, V = string> {
     return hasDefault ? { ...options, ttlMs: Infinity } : options;
   }
 
-  /** A value that is in memory, or `far`: abstract-level then validates the call and reads it. */
+  /** A value that is in memory, or `far`: the level then validates the call and reads it. */
   #near(key: K, given: NearOptions | undefined): V | undefined | typeof far {
     const level = this.#level;
     const attempt = this.#attempt;
@@ -470,7 +470,7 @@ export class Transaction<K = string, V = string> {
     }
   }
 
-  /** Routes a call to the transaction; abstract-level passes unknown options on. */
+  /** Routes a call of the level to the transaction. */
   #with<T extends object>(options: T | undefined): T {
     return { ...options, transaction: this.#attempt } as T;
   }

@@ -154,7 +154,6 @@ export function typeMismatch(what: string, part: unknown, stored: unknown): Erro
 export type BoundCheck = (keys: { iterate(range: KeyRange): StoreCursor }) => Promise<void>;
 
 export interface BoundCheckOption {
-  /** As an option, the check passes through sublevels, transactions and a deferred open. */
   readonly boundCheck?: BoundCheck;
 }
 

@@ -41,7 +41,8 @@ type NameRule =
 
 /** Bounds the cache of one row; further unknown names are examined at each call. */
 const namesMax = 256;
-const noOptions = Object.freeze({});
+/** The options of a call that has none. */
+export const noOptions = Object.freeze({});
 
 /** Invariant: `#rules` has every name of the row. */
 export class OptionsCheck {

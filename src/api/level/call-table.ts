@@ -39,9 +39,6 @@ const conditions = ['ifAbsent', 'ifVersion'] as const;
 export const optionPairs = [lifetime, conditions] as const;
 export const operationOptions = optionPairs.flat();
 export type OperationOption = (typeof operationOptions)[number];
-/** With `satisfies`, a copy of the options does not compile until it has a new one, too. */
-export type EachOption<Name extends OperationOption> = Record<Name, unknown> &
-  Record<string, unknown>;
 export type DelOption = Exclude<OperationOption, (typeof lifetime)[number]>;
 
 const bounds = named('prefix', 'gte', 'gt', 'lt', 'lte');
@@ -58,14 +55,10 @@ const ofReads = {
 
 const ofWrites = { ...ofKeys, ...named(...operationOptions, 'lease') };
 
-/** abstract-level has applied these before a write reaches the store. */
-const appliedOptions = ['keyEncoding', 'valueEncoding', 'sublevel'];
-/** A write with one of these cannot take the short way of a plain put or del. */
-export const storeWriteOptions = Object.keys(ofWrites).filter(
-  (name) => !appliedOptions.includes(name),
-);
+/** The options of a write, besides its encodings. */
+export const writeOptions = Object.keys(ofWrites).filter((name) => !name.endsWith('Encoding'));
 
-/** abstract-level ignores inherited options, and without one of these a call would do more. */
+/** Inherited options do not count, and without one of these a call would do more. */
 const narrowing = [...Object.keys(bounds), 'limit', ...conditions, 'lease'];
 
 const ofRanges = {
@@ -102,8 +95,8 @@ const read = {
   ignoresIndex: true,
 } satisfies CallRow;
 
-/** classic-level's options of iterators, and the option of bound-types.ts. */
-const besideRanges = ['highWaterMarkBytes', 'fillCache', 'boundCheck'];
+/** classic-level's options of iterators. */
+const besideRanges = ['highWaterMarkBytes', 'fillCache'];
 const foreignBounds = {
   ...refusing('give gt, gte, lt or lte', 'exclusivestart', 'inclusiveend', 'range'),
   ...refusing('give the last key of the previous page as gt', 'offset', 'skip', 'page'),

@@ -1,113 +1,110 @@
 /** A chained batch whose `write` gives its options to the operations, as `db.batch` does. */
 
-import { AbstractChainedBatch } from 'abstract-level';
 import { invalid } from '../../runtime/base/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
-import { overDefaults } from './batch-defaults.js';
 import { isSameEncoding } from './built-in-encodings.js';
 import { withoutIndex } from './call-options.js';
-import type { DelOption, EachOption } from './call-table.js';
-import { callOptions } from './call-table.js';
-import type { EncodedOperation } from './checked-write.js';
-import { coded } from './coded-errors.js';
+import { callOptions, type DelOption } from './call-table.js';
+import { coded, levelError, notOpen } from './coded-errors.js';
 import type { WriteConditions } from './conditional-writes.js';
-import { checkWrite } from './guarded-calls.js';
-import { type AnyLevel, isWithin, levelIn, optionsOf } from './levels.js';
+import { LevelPass, type RawOperation } from './level-pass.js';
+import type { AnyLevel } from './levels.js';
 import { ownOptions } from './own-arguments.js';
-
-interface ChainedOptions extends Lifetime, WriteConditions {
-  readonly keyEncoding?: string;
-  readonly valueEncoding?: string;
-  readonly sublevel?: unknown;
-}
+import { checkWrite, StoredOperations, withDefaults } from './stored-operations.js';
 
 declare module 'abstract-level' {
   interface AbstractChainedBatchWriteOptions extends Lifetime, WriteConditions {}
 }
 
-type BatchLevel = AnyLevel & {
-  _batch(operations: readonly EncodedOperation[], options: object): Promise<void>;
-};
-
-/** abstract-level's types leave out the constructor's options. */
-const Batch: new (
-  db: BatchLevel,
-  options: { add: true },
-) => AbstractChainedBatch<BatchLevel, unknown, unknown> = AbstractChainedBatch;
-
 /** Invariant: `#areTimed` has an entry for each of the caller's operations, at the same index. */
-class ChainedBatch extends Batch {
-  /** The caller's operations, followed by those that hooks have added. */
-  #operations: EncodedOperation[] = [];
-  /** For each operation of the caller: whether it was given a lifetime. */
+export class ChainedBatch {
+  readonly db: AnyLevel;
+  readonly #pass: LevelPass;
+  /** For each operation of the caller: whether it was given a TTL or an expiry time. */
   #areTimed: boolean[] = [];
+  /** Set by `write` and `close`. It resolves when the batch has ended. */
+  #ended: Promise<void> | null = null;
 
-  override put(key: unknown, value: unknown, options?: object): this {
-    checkWrite(this.db, callOptions.write, options);
-    addOperation(() => super.put(key, value, options as object));
-    const { ttlMs, expiresMs } = optionsOf<Lifetime>(options);
-    this.#areTimed.push(ttlMs !== undefined || expiresMs !== undefined);
-    return this;
+  constructor(level: AnyLevel) {
+    if (level.status !== 'open') throw notOpen();
+    this.db = level;
+    this.#pass = new LevelPass(level, 'chained');
+    level.attachResource(this);
   }
 
-  override del(key: unknown, given?: object, array?: unknown): this {
-    // abstract-level's test suite passes a string in place of the options.
-    const options = typeof given === 'string' ? undefined : withoutIndex(given, array);
-    const { sublevel } = checkWrite(this.db, callOptions.del, options);
-    // abstract-level would give the key the prefixes of both levels.
-    if (sublevel && !isWithin(levelIn(this.db, { sublevel }), this.db)) {
-      throw invalid('A chained batch deletes keys of its own level and below; use db.batch([]).');
-    }
-    addOperation(() => super.del(key, options as object));
-    this.#areTimed.push(false);
-    return this;
+  get length(): number {
+    return this.#pass.length;
   }
 
-  override async write(options?: object): Promise<void> {
-    try {
-      checkWrite(this.db, callOptions.write, options);
-    } catch (error) {
-      await this.close();
-      throw error;
-    }
-    const write = () => super.write(options as object);
-    return this.db.status === 'opening' ? this.db.deferAsync(write) : write();
+  put(key: unknown, value: unknown, given?: object): this {
+    return this.#add({ type: 'put', key, value }, checkWrite(this.db, callOptions.write, given));
   }
 
-  _add(operation: EncodedOperation): void {
-    // The caller may reuse its buffers before the write.
-    const key = Buffer.from(operation.key);
-    const own = operation.lease === undefined ? operation : ownOptions(operation);
-    this.#operations.push(
-      own.type === 'put' ? { ...own, key, value: Buffer.from(own.value) } : { ...own, key },
-    );
+  del(key: unknown, second?: object, array?: unknown): this {
+    // Level's test suite passes a string in place of the options.
+    const given = typeof second === 'string' ? undefined : withoutIndex(second, array);
+    return this.#add({ type: 'del', key }, checkWrite(this.db, callOptions.del, given));
   }
 
-  _clear(): void {
-    this.#operations = [];
+  clear(): this {
+    this.#checkOpen();
+    this.#pass.clear();
     this.#areTimed = [];
+    return this;
   }
 
-  async _write(options: ChainedOptions): Promise<void> {
+  async write(given?: object): Promise<void> {
+    this.#checkOpen();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#ended = promise;
+    try {
+      const options = checkWrite(this.db, callOptions.write, given);
+      if (this.length > 0) await this.#write(options);
+    } finally {
+      this.db.detachResource(this);
+      resolve();
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#ended ??= Promise.resolve();
+    await this.#ended;
+    this.db.detachResource(this);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #add(operation: RawOperation, options: RawOperation): this {
+    this.#checkOpen();
+    try {
+      this.#pass.add(Object.assign({}, ownOptions(options), operation));
+    } catch (error) {
+      throw coded(error);
+    }
+    this.#areTimed.push(options.ttlMs !== undefined || options.expiresMs !== undefined);
+    return this;
+  }
+
+  #write(options: RawOperation): Promise<void> {
     this.#checkEncoded(options);
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
-    const conditions =
-      ifVersion === undefined && ifAbsent === undefined
-        ? null
-        : ({ ifVersion, ifAbsent } satisfies EachOption<DelOption>);
-    const lifetime = ttlMs === undefined && expiresMs === undefined ? null : { ttlMs, expiresMs };
-    if (conditions === null && lifetime === null) return this.db._batch(this.#operations, options);
-    const operations = overDefaults(this.#operations, conditions ?? {}).map((operation, at) => {
-      const isTimed = this.#areTimed[at];
-      if (isTimed === undefined) return operation;
-      // The lifetime replaces the default of a sublevel.
-      return { ...conditions, ...operation, ...(isTimed ? null : lifetime) };
+    const conditions = { ifVersion, ifAbsent } satisfies Record<DelOption, unknown>;
+    const hasConditions = ifVersion !== undefined || ifAbsent !== undefined;
+    const isTimed = ttlMs !== undefined || expiresMs !== undefined;
+    const operations = this.#pass.operations.map((operation, at) => {
+      if (at >= this.#areTimed.length) return operation;
+      // The time replaces the default of a sublevel.
+      const own = isTimed && !this.#areTimed[at] ? { ...operation, ttlMs, expiresMs } : operation;
+      return hasConditions ? (withDefaults([own], conditions)[0] as object) : own;
     });
-    return this.db._batch(operations, options);
+    const stored = new StoredOperations('chained');
+    return stored.send(this.db, stored.after(this.#pass, operations, options), options);
   }
 
   /** The operations were encoded when they were added. Throws THEMIS_CONFIG_INVALID. */
-  #checkEncoded({ keyEncoding, valueEncoding, sublevel }: ChainedOptions): void {
+  #checkEncoded({ keyEncoding, valueEncoding, sublevel }: RawOperation): void {
     const { db } = this;
     const isUsual =
       isSameEncoding(db.keyEncoding(keyEncoding as 'utf8'), db.keyEncoding()) &&
@@ -115,16 +112,9 @@ class ChainedBatch extends Batch {
     if (isUsual && (sublevel ?? db) === db) return;
     throw invalid('write takes neither encodings nor a sublevel; give them to put and del.');
   }
-}
 
-function addOperation(add: () => void): void {
-  try {
-    add();
-  } catch (error) {
-    throw coded(error);
+  #checkOpen(): void {
+    if (this.#ended === null) return;
+    throw levelError('LEVEL_BATCH_NOT_OPEN', 'The batch was written or closed; begin another.');
   }
-}
-
-export function chainedBatch(level: object): object {
-  return new ChainedBatch(level as BatchLevel, { add: true });
 }

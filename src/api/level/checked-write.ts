@@ -7,7 +7,7 @@ import {
   type TransactionOperation,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { copiedPart, invalid, ThemisError } from '../../runtime/base/index.js';
+import { copiedPart, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.js';
@@ -23,7 +23,8 @@ import { checkSignal, type SignalOptions } from './signals.js';
 /** An operation with an encoded key and value, and the options of its caller. */
 export type EncodedOperation = CheckedConditions &
   Lifetime &
-  SignalOptions & { readonly sublevel?: unknown } & (
+  SignalOptions &
+  (
     | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
     | { readonly type: 'del'; readonly key: Uint8Array }
   );
@@ -52,8 +53,6 @@ export function checkedWrite(
   const now = encoded.length > 1 ? stoppedClock(clock) : clock;
   const operations = encoded.map((operation): TransactionOperation => {
     const { key } = operation;
-    // A sublevel that is still set here belongs to another database.
-    if (operation.sublevel !== undefined && operation.sublevel !== null) throw foreignSublevel();
     checkUserKey(key);
     checkKey(key);
     const version = expectedVersion(operation);
@@ -102,8 +101,4 @@ function withSignal(
 ): Set<AbortSignal> | null {
   checkSignal(signal);
   return signal ? (signals ?? new Set<AbortSignal>()).add(signal) : signals;
-}
-
-export function foreignSublevel(): ThemisError {
-  return invalid('The sublevel is one of another database; a call works within one.');
 }

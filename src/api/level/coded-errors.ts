@@ -7,8 +7,26 @@ export function coded(error: unknown): unknown {
   return Object.assign(error, { code: 'THEMIS_CONFIG_INVALID', retryable: false });
 }
 
+export function wrongType(message: string): unknown {
+  return coded(new TypeError(message));
+}
+
+/** As abstract-level raises them: plain errors with a code. */
+export function levelError(code: `LEVEL_${string}`, message: string): Error {
+  return Object.assign(new Error(message), { code });
+}
+
+export function notOpen(): Error {
+  return levelError('LEVEL_DATABASE_NOT_OPEN', 'The database is not open; open it first.');
+}
+
 export function throwCoded(error: unknown): never {
   throwWithCaller(coded(error));
+}
+
+/** An asynchronous method reports a refusal by its promise. */
+export function rejected(error: unknown): Promise<never> {
+  return Promise.reject(error).catch(throwWithCaller);
 }
 
 /** The stack of each error from before it got a caller's frames. One error may fail many calls. */

@@ -59,7 +59,7 @@ export function expectedVersion({ ifVersion, ifAbsent }: CheckedConditions): num
   throw invalid(`ifVersion is ${shown(ifVersion)}; give the number that getEntry returned.`);
 }
 
-/** abstract-level drops the results of `_put` and `_batch`, so the version returns by an option. */
+/** `put` and `batch` resolve with nothing, so the version returns by an option. */
 export const versionReceiver = Symbol('versionReceiver');
 
 export interface VersionOptions {

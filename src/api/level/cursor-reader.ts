@@ -1,406 +1,334 @@
-/** Reads a cursor of the store for an iterator: prefetches entries, and reads large values. */
+/**
+ * Reads a cursor of the store for an iterator. Entries are read into a cache, from memory within
+ * the call where the cursor allows that, and are decoded when they are taken from it.
+ */
 
-import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type CallTimer, kinds } from '../../runtime/slo/index.js';
+import { kinds } from '../../runtime/slo/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import {
   BlobReference,
   bytesOfEntry,
   type EntryForm,
   type ImmediateReads,
-  type StoreCursor,
-  userTargets,
 } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
 import { PinnedCursor } from '../../store/scans/index.js';
-import { builtInOf } from './built-in-encodings.js';
-import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
-import { EntryTally, type IteratorOptions } from './level-options.js';
-import { type AnyLevel, rootOf } from './levels.js';
+import { decodeError, type EncodedPart } from './codec.js';
+import type { EntryTally } from './level-options.js';
+import { type AnyLevel, closeAfter, rootOf } from './levels.js';
+import type { Scan } from './scan.js';
 import { onAbort } from './signals.js';
+import type { StoreCalls } from './store-calls.js';
 
-/** The method that has made the iterator. Its items are entries, keys or values. */
-export type ScanName = 'iterator' | 'keys' | 'values';
-
-export interface CursorScan {
-  readonly name: ScanName;
-  readonly options: IteratorOptions;
-  /** With the prefix of the sublevel, whose length is `prefixBytes`. */
-  readonly bounds: KeyRange;
-  readonly prefixBytes: number;
-  readonly cursor: StoreCursor;
-  /** `whole` reads a large value when the iterator returns it. */
-  readonly store: Pick<PublicStore, 'pins' | 'whole' | 'calls'>;
-}
-
-export interface CountingIterator {
-  readonly db: AnyLevel;
-  readonly limit: number;
-  /** Includes `CursorReader.taken`, and no entry that failed to decode. */
-  readonly count: number;
-}
-
-type EncodedPart = Uint8Array | string | undefined;
-type WholeEntry = [EncodedPart, EncodedPart, number?];
-type StoredEntry = [EncodedPart, EncodedPart | BlobReference, number?];
-type EncodedItem = WholeEntry | EncodedPart;
+type CachedEntry = [key: EncodedPart, value: EncodedPart | BlobReference | undefined, number?];
 
 /** Entries that are fetched ahead. */
 const prefetch = 1000;
-/** `nextv` may return fewer entries than asked for; the addon and the wire take 32 bits. */
+/** A page may have fewer entries than asked for; the addon and the wire take 32 bits. */
 const pageEntriesMax = 2 ** 30;
-/** `takeAll` reads this many slices even if it must pause: a hundred values of 1 KiB need two. */
+/** `fillWithAll` reads this many slices even if it must pause: a hundred values of 1 KiB need two. */
 const unpausedSlices = 2;
 
+export const noPause = Promise.resolve();
+
 /**
- * The methods `take…` return decoded items without a promise; the others return encoded items, as
- * the private API of abstract-level does. Both kinds continue where the other has stopped.
+ * Its caller makes one call at a time.
  *
  * Invariants: entries are returned in the cursor's order, each once; the cursor closes after its
  * last read; the cache has no more entries than the limit allows; a cached key has the sublevel's
- * prefix only beside a large value.
+ * prefix only beside a large value that is still to be read.
  */
 export class CursorReader {
-  /** Items that were returned past abstract-level, which has not counted them. */
-  taken = 0;
-  readonly #iterator: CountingIterator;
-  readonly #name: ScanName;
-  readonly #options: IteratorOptions;
-  readonly #prefixBytes: number;
+  readonly #level: AnyLevel;
+  readonly #scan: Scan;
+  readonly #calls: StoreCalls;
   readonly #cursor: PinnedCursor;
-  readonly #store: CursorScan['store'];
-  readonly #calls: CallTimer;
   readonly #form: EntryForm;
-  readonly #keyDecoder: Decoder | null;
-  readonly #valueDecoder: Decoder | null;
-  /** Copies, since a cursor may seek later, when the caller has reused its buffer. */
-  readonly #targetOf: (target: Uint8Array) => Uint8Array;
   /** The rest of the limit. An entry that fails to decode counts, as in Level's sublevels. */
   #wanted: number;
-  #cache: StoredEntry[] = [];
+  #cache: CachedEntry[] = [];
   #at = 0;
-  #first = true;
+  /** The cursor has no entries beyond those of the cache. */
+  #isDone = false;
+  /** Nothing was read since the start or the last seek. */
+  #isFirst = true;
   #hasFetched = false;
-  /** The last page hit its byte limit. `nextv` reads on, since its caller asked for a count. */
-  #isPageFull = false;
   /** A read that is still running after an abort; the cursor closes after it. */
   #abandoned: Promise<unknown> | null = null;
 
-  constructor(iterator: CountingIterator, scan: CursorScan) {
-    const { name, options, store } = scan;
-    const kind = options.transaction === undefined ? 'iterator' : 'transaction';
-    const sinceMs = options.snapshot?.sinceMs;
-    this.#iterator = iterator;
-    this.#wanted = iterator.limit;
-    this.#name = name;
-    this.#options = options;
-    this.#prefixBytes = scan.prefixBytes;
-    this.#cursor = new PinnedCursor(scan.cursor, store.pins, { kind, sinceMs });
-    this.#store = store;
-    this.#calls = store.calls;
-    const { keys, values } = entryFormOf(options);
-    const hasKeys = name === 'iterator' ? options.keys : name === 'keys';
-    const hasValues = name === 'iterator' ? options.values : name === 'values';
-    this.#form = { keys: hasKeys ? keys : 'unused', values: hasValues ? values : 'unused' };
-    this.#keyDecoder = unlessUtf8(keyDecoderIn(options));
-    this.#valueDecoder = unlessUtf8(valueDecoderIn(options));
-    this.#targetOf = userTargets(scan.bounds);
+  constructor(level: AnyLevel, scan: Scan, calls: StoreCalls) {
+    const { keys, values } = scan.codec;
+    const kind = scan.transaction === undefined ? 'iterator' : 'transaction';
+    const holder = { kind, sinceMs: scan.snapshot?.sinceMs } as const;
+    this.#level = level;
+    this.#scan = scan;
+    this.#calls = calls;
+    this.#cursor = new PinnedCursor(calls.cursor(scan), calls.store.pins, holder);
+    this.#wanted = scan.limit;
+    // The error for a value that fails to decode names its key.
+    const mayFail = scan.hasValues && values.builtIn?.storesText !== true;
+    this.#form = {
+      keys: scan.hasKeys ? keys.form : mayFail ? 'latin1' : 'unused',
+      values: scan.hasValues ? values.form : 'unused',
+    };
   }
 
-  get immediate(): ImmediateReads | undefined {
-    return this.#cursor.immediate;
+  /** True if `take` may follow; otherwise only `next` can answer. */
+  fillForNext(): boolean {
+    return this.#fillNow(1, this.#nextSize, 0);
   }
 
-  /** Whether no item is left, as far as that is known without a read. */
-  get isAtEnd(): boolean {
-    return (
-      this.#wanted === 0 || (this.#at >= this.#cache.length && this.immediate?.isDone === true)
-    );
+  /** Null unless `takeAll` may follow. The caller answers after the promise. */
+  fillWithAll(): Promise<void> | null {
+    // With a limit of 0 the cursor stays unread, so its close must be awaited.
+    const reads = this.#wanted > 0 ? this.#immediate : undefined;
+    if (reads === undefined || !this.#fillNow(this.#wanted, prefetch, unpausedSlices)) return null;
+    return reads.pause() ?? noPause;
   }
 
-  /** The next prefetched item. Undefined leaves it to `next`, which reports any error. */
+  /** The next item of the cache; undefined at the end. Throws LEVEL_DECODE_ERROR. */
   take(): unknown {
-    const { signal, snapshot } = this.#options;
-    if (!this.#hasCached || signal?.aborted) return undefined;
-    const entry = this.#cache[this.#at] as StoredEntry;
-    if (!isWhole(entry)) return undefined;
-    let item: unknown;
-    try {
-      snapshot?.ref();
-      snapshot?.unref();
-      item = this.#decoded(entry);
-    } catch {
-      return undefined;
-    }
-    if (item === undefined) return undefined;
-    this.#at++;
+    if (this.#cached === 0) return undefined;
     this.#wanted--;
-    this.taken++;
-    return item;
+    return this.#decoded(this.#cache[this.#at++] as CachedEntry);
   }
 
-  /** Like `take`, but first fills an empty cache from memory, unless that would need a pause. */
-  takeOrRead(): unknown {
-    while (this.#at >= this.#cache.length && !this.isAtEnd) {
-      const reads = this.immediate;
-      if (reads === undefined || reads.mustPause) return undefined;
-      const beganMs = this.#calls.begin(kinds.scan);
-      this.#readNow(reads, this.#nextSize());
-      this.#calls.ended(kinds.scan, beganMs);
-    }
-    return this.take();
-  }
-
-  /**
-   * All further items, which `taken` does not count yet. Null leaves them to `all`: they are too
-   * many, not in memory, or large, or a decoder has thrown. That decoder must throw again.
-   */
-  takeAll(reads: ImmediateReads): unknown[] | null {
-    const wanted = this.#wanted;
-    const beganMs = this.#calls.begin(kinds.scan);
-    let lacking = wanted - (this.#cache.length - this.#at);
-    for (let slices = 0; lacking > 0 && !reads.isDone; slices++) {
-      const isLong = slices >= unpausedSlices && reads.mustPause;
-      if (isLong || !this.#readNow(reads, Math.min(lacking, prefetch))) break;
-      lacking = wanted - this.#cache.length;
-    }
-    const items = lacking <= 0 || reads.isDone ? this.#decodeCached() : null;
-    this.#calls.ended(kinds.scan, beganMs);
+  /** Up to `count` items of the cache. Throws LEVEL_DECODE_ERROR. */
+  takeAll(count = this.#cached): unknown[] {
+    const isAll = this.#at === 0 && count >= this.#cache.length;
+    const items: unknown[] = isAll ? this.#cache : this.#cache.slice(this.#at, this.#at + count);
+    if (isAll) this.#cache = [];
+    else this.#at += items.length;
+    this.#wanted -= items.length;
+    for (let at = 0; at < items.length; at++) items[at] = this.#decoded(items[at] as CachedEntry);
     return items;
   }
 
-  /** Only while the cursor has immediate reads. */
-  closeNow(): void {
-    this.#cache = [];
-    void this.#cursor.close();
+  async next(): Promise<unknown> {
+    const size = this.#nextSize;
+    if (!this.#fillNow(1, size, 0)) await this.#fill(1, size);
+    return this.take();
   }
 
-  async next(): Promise<EncodedItem> {
-    if (this.#wanted === 0) return undefined;
-    if (!this.#hasCached) {
-      this.#cache = await this.#fetch(this.#nextSize());
-      this.#at = 0;
-    }
-    const entry = this.#cache[this.#at++];
-    if (entry === undefined) return undefined;
-    const whole = isWhole(entry) ? entry : await this.#wholeEntry(entry);
-    this.#wanted--;
-    return this.#itemOf(whole);
+  /** Up to `size` items; none only at the end. */
+  async page(size: number): Promise<unknown[]> {
+    const { tally } = this.#scan;
+    if (tally !== undefined && this.#wanted === Number.POSITIVE_INFINITY) return this.#skip(tally);
+    const count = Math.min(size, pageEntriesMax);
+    if (!this.#fillNow(count, count, 0)) await this.#fill(count, count);
+    return this.takeAll(count);
   }
 
-  nextv(size: number): Promise<EncodedItem[]> {
-    const { tally } = this.#options;
-    const isCount = tally instanceof EntryTally && this.#wanted === Number.POSITIVE_INFINITY;
-    return isCount ? this.#skip(tally) : this.#page(Math.min(size, this.#wanted));
-  }
-
-  async all(): Promise<EncodedItem[]> {
-    let all: EncodedItem[] = [];
-    while (this.#wanted > 0) {
-      const items = await this.#page(Math.min(this.#wanted, prefetch));
-      if (items.length === 0) break;
-      if (all.length === 0) all = items;
-      else all.push(...items);
-    }
+  async all(): Promise<unknown[]> {
+    const all: unknown[] = [];
+    do all.push(...(await this.page(prefetch)));
+    while (this.#cached > 0 || this.#lacks(1));
     return all;
   }
 
   seek(target: Uint8Array): void {
     this.#cache = [];
     this.#at = 0;
-    this.#first = true;
-    this.#cursor.seek(this.#targetOf(target));
+    this.#isDone = false;
+    this.#isFirst = true;
+    this.#cursor.seek(target);
   }
 
-  async close(): Promise<void> {
+  /** Null if there is nothing to wait for. An unread cursor waits a turn: see `nextTurn`. */
+  close(): Promise<void> | null {
+    const cursor = this.#cursor;
     this.#cache = [];
-    if (!this.#hasFetched) return this.#cursor.close().then(() => this.#store.pins.nextTurn());
-    if (this.#abandoned === null) return this.#cursor.close();
-    const db = rootOf(this.#iterator.db) as AnyLevel;
-    const closing = this.#abandoned.then(() => this.#cursor.close());
-    const closed = closing.catch(harmless('the caller has the abort'));
-    const resource = { close: () => closed, [Symbol.asyncDispose]: () => closed };
-    db.attachResource(resource);
-    void closed.then(() => db.detachResource(resource));
-  }
-
-  /** An expired iterator returns no prefetched entries. */
-  get #hasCached(): boolean {
-    return this.#at < this.#cache.length && !this.#cursor.hasExpired;
-  }
-
-  /** The size of the next prefetch. Without a limit often only one entry is wanted. */
-  #nextSize(): number {
-    const wanted = this.#wanted;
-    const isFirst = this.#first;
-    this.#first = false;
-    return isFirst && wanted === Number.POSITIVE_INFINITY ? 1 : Math.min(wanted, prefetch);
-  }
-
-  /** Appends to the cache. False if memory cannot answer. */
-  #readNow(reads: ImmediateReads, size: number): boolean {
-    this.#hasFetched = true;
-    const entries = reads.readNow(this.#form, size, this.#prefixBytes);
-    if (entries === null) return false;
-    this.#dropUnused(entries);
-    const isEmpty = this.#at >= this.#cache.length;
-    this.#cache = isEmpty ? entries : this.#cache.slice(this.#at).concat(entries);
-    this.#at = 0;
-    return true;
-  }
-
-  #decodeCached(): unknown[] | null {
-    const entries = this.#at === 0 ? this.#cache : this.#cache.slice(this.#at);
-    const isText = this.#name === 'iterator' && (this.#keyDecoder ?? this.#valueDecoder) === null;
-    if (isText && entries.every(isStrings)) return entries;
-    if (!entries.every(isWhole)) return null;
-    const items: unknown[] = entries;
-    let at = 0;
-    try {
-      for (; at < entries.length; at++) items[at] = this.#decoded(entries[at] as WholeEntry);
-      return items;
-    } catch {
-      this.#cache = entries.slice(at);
-      this.#at = 0;
+    if (this.#abandoned !== null) {
+      const closing = this.#abandoned.then(() => cursor.close());
+      closeAfter(
+        rootOf(this.#level) as AnyLevel,
+        closing.catch(harmless('the caller has the abort')),
+      );
       return null;
     }
+    const isImmediate = cursor.immediate !== undefined;
+    const closing = cursor.close();
+    if (isImmediate && this.#hasFetched) return null;
+    return this.#hasFetched ? closing : closing.then(() => this.#calls.store.pins.nextTurn());
   }
 
-  /** Reuses the entry, which stays as it is if a decoder throws. */
-  #decoded(entry: WholeEntry): unknown {
-    const key = decoded(this.#keyDecoder, entry[0]);
-    const value = decoded(this.#valueDecoder, entry[1]);
-    if (this.#name !== 'iterator') return this.#name === 'keys' ? key : value;
-    entry[0] = key;
-    entry[1] = value;
-    return entry;
+  get #cached(): number {
+    return this.#cache.length - this.#at;
   }
 
-  #itemOf(entry: WholeEntry): EncodedItem {
-    return this.#name === 'iterator' ? entry : entry[this.#name === 'keys' ? 0 : 1];
+  /** Immediate reads have no expiry times, and a signal that fires after the call must stop it. */
+  get #immediate(): ImmediateReads | undefined {
+    const { hasExpiries, signal } = this.#scan;
+    return hasExpiries || signal !== undefined ? undefined : this.#cursor.immediate;
   }
 
-  async #page(size: number): Promise<EncodedItem[]> {
-    this.#first = false;
-    if (size === 0) return [];
-    let entries: StoredEntry[];
-    if (this.#hasCached) {
-      entries = this.#cache.slice(this.#at, this.#at + size);
-      this.#at += entries.length;
-    } else {
-      const count = Math.min(size, pageEntriesMax);
-      entries = await this.#fetch(count);
-      while (this.#isPageFull) {
-        for (const entry of await this.#fetch(count - entries.length)) entries.push(entry);
+  /** The entries that `next` reads ahead. Without a limit often only one entry is wanted. */
+  get #nextSize(): number {
+    return this.#isFirst && this.#wanted === Number.POSITIVE_INFINITY ? 1 : prefetch;
+  }
+
+  /** Whether the cursor must be read for `count` entries. An expired one returns none of its cache. */
+  #lacks(count: number): boolean {
+    const cached = this.#cached;
+    if (cached > 0 && this.#cursor.hasExpired) return true;
+    return !this.#isDone && cached < Math.min(count, this.#wanted);
+  }
+
+  /** The entries that one read for `count` of them asks for: at most `size`. */
+  #readSize(count: number, size: number): number {
+    return Math.min(size, Math.min(Math.max(count, size), this.#wanted) - this.#cached);
+  }
+
+  /** Reads from memory. True if the cache has `count` entries or the last, and their values. */
+  #fillNow(count: number, size: number, unpaused: number): boolean {
+    if (this.#lacks(count)) {
+      const reads = this.#immediate;
+      if (reads === undefined || (unpaused === 0 && reads.mustPause)) return false;
+      this.#hasFetched = true;
+      const { calls } = this.#calls;
+      const prefixBytes = this.#scan.codec.prefix.length;
+      const beganMs = calls.begin(kinds.scan);
+      for (let slices = 1; ; slices++) {
+        const most = Math.min(this.#readSize(count, size), prefetch);
+        const entries = reads.readNow(this.#form, most, prefixBytes);
+        if (entries === null) break;
+        this.#append(entries, reads.isDone);
+        if (!this.#lacks(count) || (slices >= unpaused && reads.mustPause)) break;
       }
+      calls.ended(kinds.scan, beganMs);
+      if (this.#lacks(count)) return false;
     }
-    const whole = entries.every(isWhole) ? entries : await this.#wholeEntries(entries);
-    this.#wanted -= whole.length;
-    return this.#name === 'iterator' ? whole : whole.map((entry) => this.#itemOf(entry));
+    return this.#firstLarge(this.#at, count) === null;
   }
 
-  async #skip(tally: EntryTally): Promise<EncodedItem[]> {
-    const skipped = await this.#read((cursor) => cursor.skip());
-    this.#checkAborted();
+  /** Like `#fillNow`, but waits. It may end with fewer entries, as a cursor may return fewer. */
+  async #fill(count: number, size: number): Promise<void> {
+    while (this.#lacks(count)) {
+      const most = this.#readSize(count, size);
+      const entries = await this.#fetch((cursor) => cursor.nextIn(this.#form, most));
+      const bytes =
+        entries.length < most ? entries.reduce((sum, one) => sum + bytesOfEntry(one), 0) : 0;
+      for (const entry of entries) {
+        if (!isLarge(entry)) entry[0] = this.#unprefixed(entry[0]);
+        if (entry.length > 2 && !this.#scan.hasExpiries) entry.length = 2;
+      }
+      this.#append(entries, entries.length === 0);
+      // A page that has hit its limit of bytes is continued, since the caller asked for a count.
+      if (bytes < limits.mergedPageBytes) break;
+    }
+    // One after the other; the caller's count bounds the memory.
+    let at = this.#firstLarge(this.#at, count);
+    for (; at !== null; at = this.#firstLarge(at, count)) await this.#readLarge(at);
+  }
+
+  /** The next read passes over a value that is lost, and repeats one that failed otherwise. */
+  async #readLarge(at: number): Promise<void> {
+    const entry = this.#cache[at] as [Uint8Array, BlobReference];
+    const read = () => valueOfKey(entry[0], this.#calls.store.whole(entry[1]));
+    try {
+      this.#setLarge(entry, await this.#untilAborted(this.#cursor.use(read)));
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_BLOB_LOST')) this.#cache.splice(at, 1);
+      throw error;
+    }
+  }
+
+  /** The position, from `from` on, of an unread large value among the next `count` entries. */
+  #firstLarge(from: number, count: number): number | null {
+    const end = Math.min(this.#at + count, this.#cache.length);
+    for (let at = from; at < end; at++) if (isLarge(this.#cache[at] as CachedEntry)) return at;
+    return null;
+  }
+
+  #setLarge(entry: CachedEntry, value: Buffer | undefined): void {
+    entry[0] = this.#unprefixed(entry[0]);
+    entry[1] = value;
+  }
+
+  #append(entries: CachedEntry[], isLast: boolean): void {
+    if (!this.#scan.hasLargeValues) {
+      for (const entry of entries) if (isLarge(entry)) this.#setLarge(entry, undefined);
+    }
+    if (this.#cached > 0) for (const entry of entries) this.#cache.push(entry);
+    else {
+      this.#cache = entries;
+      this.#at = 0;
+    }
+    this.#isDone = isLast;
+    this.#isFirst = false;
+  }
+
+  #unprefixed(key: EncodedPart): EncodedPart {
+    const bytes = this.#scan.codec.prefix.length;
+    if (bytes === 0) return key;
+    return typeof key === 'string' ? key.slice(bytes) : key.subarray(bytes);
+  }
+
+  /** Reuses the entry. */
+  #decoded(entry: CachedEntry): unknown {
+    const { name, codec, hasKeys, hasValues } = this.#scan;
+    const encoded = entry[1] as EncodedPart | undefined;
+    let part: 'key' | 'value' = 'key';
+    try {
+      const key = hasKeys ? codec.keys.decode(entry[0]) : undefined;
+      if (name === 'keys') return key;
+      part = 'value';
+      const value = hasValues && encoded !== undefined ? codec.values.decode(encoded) : undefined;
+      if (name === 'values') return value;
+      entry[0] = key as EncodedPart;
+      entry[1] = value as EncodedPart;
+      return entry;
+    } catch (error) {
+      const [key] = entry;
+      const text = this.#form.keys === 'string' ? 'utf8' : 'latin1';
+      const bytes = typeof key === 'string' ? Buffer.from(key, text) : key;
+      throw decodeError(Buffer.concat([codec.prefix, bytes]), part, error);
+    }
+  }
+
+  async #skip(tally: EntryTally): Promise<unknown[]> {
+    const skipped = await this.#fetch((cursor) => cursor.skip());
     if (skipped === 0) return [];
     tally.unreturned += skipped - 1;
     return [[undefined, undefined]];
   }
 
-  async #wholeEntry([key, value, ...expiry]: StoredEntry): Promise<WholeEntry> {
-    if (!(value instanceof BlobReference)) return [key, value, ...expiry];
-    const read = () => valueOfKey(key as Uint8Array | undefined, this.#store.whole(value));
-    return [this.#unprefixed(key), await this.#untilAborted(this.#cursor.use(read)), ...expiry];
-  }
-
-  /** Reads large values sequentially; the caller's count bounds the memory. */
-  async #wholeEntries(entries: StoredEntry[]): Promise<WholeEntry[]> {
-    const whole: WholeEntry[] = [];
-    for (const entry of entries) whole.push(await this.#wholeEntry(entry));
-    return whole;
-  }
-
-  #read<T>(read: (cursor: PinnedCursor) => Promise<T>): Promise<T> {
+  async #fetch<T>(read: (cursor: PinnedCursor) => Promise<T>): Promise<T> {
+    const { calls } = this.#calls;
     this.#checkAborted();
     this.#hasFetched = true;
-    const calls = this.#calls;
-    return this.#untilAborted(calls.end(kinds.scan, calls.begin(kinds.scan), read(this.#cursor)));
-  }
-
-  async #fetch(size: number): Promise<StoredEntry[]> {
-    const read = await this.#read((cursor) => cursor.nextIn(this.#form, size));
+    const beganMs = calls.begin(kinds.scan);
+    const result = await this.#untilAborted(calls.end(kinds.scan, beganMs, read(this.#cursor)));
     this.#checkAborted();
-    this.#isPageFull =
-      read.length < size &&
-      read.reduce((sum, entry) => sum + bytesOfEntry(entry), 0) >= limits.mergedPageBytes;
-    const entries: StoredEntry[] = read;
-    if (this.#prefixBytes > 0) {
-      for (const entry of entries) if (isWhole(entry)) entry[0] = this.#unprefixed(entry[0]);
-    }
-    if (this.#options.expiries !== true) {
-      for (const entry of entries) if (entry.length > 2) entry.length = 2;
-    }
-    this.#dropUnused(entries);
-    return entries;
-  }
-
-  #dropUnused(entries: StoredEntry[]): void {
-    const { keys, values } = this.#form;
-    if (keys === 'unused') for (const entry of entries) entry[0] = undefined;
-    if (values !== 'unused' && this.#options.largeValues !== false) return;
-    for (const entry of entries) {
-      if (!isWhole(entry)) entry[0] = this.#unprefixed(entry[0]);
-      if (values === 'unused' || !isWhole(entry)) entry[1] = undefined;
-    }
-  }
-
-  #unprefixed(key: EncodedPart): EncodedPart {
-    const bytes = this.#prefixBytes;
-    if (bytes === 0 || key === undefined) return key;
-    return typeof key === 'string' ? key.slice(bytes) : key.subarray(bytes);
+    return result;
   }
 
   #untilAborted<T>(read: Promise<T>): Promise<T> {
-    const { signal } = this.#options;
+    const { signal } = this.#scan;
     if (!(signal instanceof AbortSignal)) return read;
     return new Promise((resolve, reject) => {
       const stop = onAbort(signal, () => {
         this.#abandoned = Promise.allSettled([read]);
-        reject(this.#aborted());
+        reject(iteratorAborted(signal));
       });
       read.then(resolve, reject).finally(stop);
     });
   }
 
   #checkAborted(): void {
-    if (this.#options.signal?.aborted === true) throw this.#aborted();
-  }
-
-  #aborted(): ThemisError {
-    const { reason } = this.#options.signal ?? {};
-    const error = new ThemisError('LEVEL_ABORTED', 'The iterator was aborted.', reason);
-    // The name that abstract-level and the web platform use.
-    error.name = 'AbortError';
-    return error;
+    const { signal } = this.#scan;
+    if (signal?.aborted === true) throw iteratorAborted(signal);
   }
 }
 
-/** Null stands for `utf8`, which needs no call for a string. */
-function unlessUtf8(decoder: Decoder): Decoder | null {
-  return builtInOf(decoder)?.name === 'utf8+buffer' ? null : decoder;
+export function iteratorAborted({ reason }: AbortSignal): ThemisError {
+  const error = new ThemisError('LEVEL_ABORTED', 'The iterator was aborted.', reason);
+  // The name that abstract-level and the web platform use.
+  error.name = 'AbortError';
+  return error;
 }
 
-function decoded(decoder: Decoder | null, part: EncodedPart): EncodedPart {
-  if (part === undefined) return undefined;
-  if (decoder === null) return typeof part === 'string' ? part : part.toString();
-  return decoder.decode(part as never) as EncodedPart;
-}
-
-function isStrings(entry: StoredEntry): boolean {
-  return typeof entry[0] === 'string' && typeof entry[1] === 'string';
-}
-
-function isWhole(entry: StoredEntry): entry is WholeEntry {
-  return typeof entry[1] === 'string' || !(entry[1] instanceof BlobReference);
+function isLarge(entry: CachedEntry): boolean {
+  return typeof entry[1] === 'object' && entry[1] instanceof BlobReference;
 }

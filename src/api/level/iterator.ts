@@ -1,146 +1,253 @@
 /**
- * abstract-level's iterators over a cursor of the store.
- *
- * An iterator begins *lean*: `all` and `for await` take entries from memory and close the cursor
- * without abstract-level, whose promises cost more than a short scan. One rule ends that stage:
- * anything that cannot be done within the call upgrades the iterator to abstract-level's methods.
- * They continue on the same cursor and the same prefetched entries.
+ * Level's iterator: one read at a time, a close that waits for it, and `for await`. A CursorReader
+ * supplies its items, without a promise while they are in memory.
  */
 
-import { AbstractIterator, AbstractKeyIterator, AbstractValueIterator } from 'abstract-level';
-import { builtInOf } from './built-in-encodings.js';
-import { throwCoded, throwWithCaller } from './coded-errors.js';
-import {
-  type CountingIterator,
-  CursorReader,
-  type CursorScan,
-  type ScanName,
-} from './cursor-reader.js';
-import { keyDecoderIn, valueDecoderIn } from './entry-form.js';
-import type { AnyLevel } from './levels.js';
+import { createRequire } from 'node:module';
+import { harmless } from '../../runtime/base/index.js';
+import type { LevelEncodings } from './built-in-encodings.js';
+import { codecOf } from './codec.js';
+import { levelError, notOpen, rejected, throwWithCaller, wrongType } from './coded-errors.js';
+import { CursorReader, iteratorAborted, noPause } from './cursor-reader.js';
+import { type AnyLevel, closeAfter, optionsOf } from './levels.js';
+import type { Scan } from './scan.js';
+import { storeCallsOf } from './store-calls.js';
 
-export type { ScanName };
+/** Key of a function that an iterator calls with each error of a read, and without at its end. */
+export const onOutcome = Symbol('onOutcome');
+const nextNow = Symbol('nextNow');
 
-/** Key of the function that completes the errors of an iterator's reads. */
-export const onFailure = Symbol('onFailure');
-
-export interface IteratorScan extends CursorScan {
-  /** False if a subclass or tracing may replace methods of the iterator. */
-  readonly isDirect: boolean;
-}
-
-interface GeneralIterator extends CountingIterator {
-  next(...args: unknown[]): Promise<unknown>;
-  nextv(size: number, options?: object): Promise<unknown[]>;
-  all(options?: object): Promise<unknown[]>;
-  seek(target: unknown, options?: object): void;
-  close(): Promise<void>;
-  [Symbol.asyncIterator](): AsyncIterableIterator<unknown>;
-}
-
-type LoopStep = IteratorResult<unknown, void>;
-type LoopGenerator = AsyncGenerator<unknown, void>;
-
-/** The methods that all three classes of abstract-level inherit. */
-const general: GeneralIterator = Reflect.get(AbstractIterator as object, 'prototype');
 const resolved = Promise.resolve();
 
-type ScanStage =
-  /** abstract-level takes the iterator for open and idle, which it is only in the first of these. */
-  | { readonly kind: 'lean' | 'closed' }
-  /** `all` has its items and has closed the cursor. It resolves after the pause. */
-  | { readonly kind: 'answering'; readonly pause: Promise<void> }
-  /** After an upgrade from `answering`, abstract-level's `all` waits for the pause too. */
-  | { readonly kind: 'general'; readonly pause?: Promise<void>; all?: Promise<unknown> };
+/**
+ * Invariants: the level holds the iterator until its cursor is closed, so that the close of the
+ * level ends it; the cursor closes after the last read.
+ */
+export class ScanIterator {
+  readonly db: AnyLevel;
+  [onOutcome]: ((error?: unknown) => void) | undefined;
+  readonly #scan: Scan;
+  /** Null while the level opens. */
+  #reader: CursorReader | null = null;
+  /** Of a `seek` while the level opens. */
+  #target: Uint8Array | null = null;
+  #count = 0;
+  #isBusy = false;
+  /** Set by a `close` that waits for a read. */
+  #onIdle: (() => void) | null = null;
+  #closed: Promise<void> | null = null;
 
-const stages = {
-  lean: { kind: 'lean' },
-  closed: { kind: 'closed' },
-  general: { kind: 'general' },
-} as const satisfies Record<string, ScanStage>;
-
-/** A custom decoder must run only once for an entry, and a signal may fire during a pause. */
-function beginsLean({ isDirect, options, cursor }: IteratorScan): boolean {
-  const { signal, snapshot, transaction, expiries, limit } = options;
-  if (!isDirect || cursor.immediate === undefined || limit === 0 || expiries === true) return false;
-  if ((signal ?? snapshot ?? transaction) !== undefined) return false;
-  return (builtInOf(keyDecoderIn(options)) && builtInOf(valueDecoderIn(options))) !== undefined;
-}
-
-/** The state of an iterator. The three classes share it, so that V8 sees one shape. */
-class StagedScan {
-  readonly reader: CursorReader;
-  readonly iterator: GeneralIterator;
-  #stage: ScanStage;
-
-  constructor(iterator: GeneralIterator, scan: IteratorScan) {
-    this.iterator = iterator;
-    this.reader = new CursorReader(iterator, scan);
-    this.#stage = beginsLean(scan) ? stages.lean : stages.general;
+  constructor(level: AnyLevel, scan: Scan) {
+    this.db = level;
+    this.#scan = scan;
+    const { status } = level;
+    if (status === 'open') this.#open();
+    else if (status === 'opening')
+      level.defer(this.#openInTurn.bind(this), { signal: scan.signal });
+    else throw notOpen();
+    level.attachResource(this);
   }
 
-  get isLean(): boolean {
-    return this.#stage === stages.lean;
+  /** The items that were returned. */
+  get count(): number {
+    return this.#count;
   }
 
-  get isClosed(): boolean {
-    return this.#stage === stages.closed;
+  get limit(): number {
+    return this.#scan.limit;
   }
 
-  /** Precedes each call of abstract-level, and brings its state up to date. */
-  upgrade(): void {
-    const stage = this.#stage;
-    if (stage.kind === 'general') return;
-    if (stage.kind === 'answering') {
-      const waiting: ScanStage = { kind: 'general', pause: stage.pause };
-      this.#stage = waiting;
-      waiting.all = general.all.call(this.iterator);
-      return;
+  next(): Promise<unknown> {
+    return this.#read(async (reader) => this.#counted(await reader.next()));
+  }
+
+  nextv(size: number): Promise<unknown[]> {
+    // Level's test suite prescribes the message.
+    if (!Number.isInteger(size))
+      return rejected(wrongType("The first argument 'size' must be an integer"));
+    return this.#read(async (reader) => this.#countedAll(await reader.page(Math.max(size, 1))));
+  }
+
+  /** Closes the iterator, also after an error of the read. */
+  all(): Promise<unknown[]> {
+    try {
+      this.#begin();
+    } catch (error) {
+      return Promise.reject(error).catch(this.#failed.bind(this));
     }
-    this.#stage = stages.general;
-    if (stage.kind === 'closed') void general.close.call(this.iterator);
+    try {
+      const reader = this.#reader;
+      const pause = reader?.fillWithAll();
+      if (reader && pause) return this.#allNow(reader, pause);
+    } catch (error) {
+      return this.#allLater(Promise.reject(error));
+    }
+    return this.#allLater(this.#reader?.all() ?? this.#opened().then((reader) => reader.all()));
   }
 
-  /** Null if the iterator must be upgraded. */
-  leanAll(): Promise<unknown[]> | null {
-    const { reader } = this;
-    const reads = this.isLean ? reader.immediate : undefined;
-    const items = reads && reader.takeAll(reads);
-    if (!reads || !items) return null;
-    const pause = reads.pause() ?? resolved;
-    // A cursor that stayed open during the pause would need a snapshot at the next commit.
-    reader.closeNow();
-    if (pause !== resolved) delayClose(this.iterator.db, pause);
-    this.#detach({ kind: 'answering', pause });
-    return pause.then(() => this.#answer(items)) as Promise<unknown[]>;
+  seek(target: unknown, options?: LevelEncodings): void {
+    // As in Level, a closed iterator ignores it.
+    if (this.#closed !== null) return;
+    try {
+      if (this.#isBusy) throw busy();
+      const { keyEncoding } = optionsOf(options);
+      const { codec, targetOf } = this.#scan;
+      const stored = (keyEncoding ? codecOf(this.db, { keyEncoding }) : codec).bound(target);
+      if (this.#reader === null) this.#target = targetOf(stored);
+      else this.#reader.seek(targetOf(stored));
+    } catch (error) {
+      this.#failed(error);
+    }
   }
 
-  /** The items for abstract-level's `all`. */
-  generalAll(): Promise<unknown[]> {
-    const stage = this.#stage;
-    return 'pause' in stage ? stage.pause.then(() => []) : this.reader.all();
+  close(): Promise<void> {
+    if (this.#closed !== null) return this.#closed.catch(harmless('the first call gets it'));
+    if (this.#isBusy) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      this.#onIdle = resolve;
+      this.#closed = promise.then(() => this.#release());
+    } else this.#closed = this.#release();
+    return this.#closed;
   }
 
-  /** False if the iterator must be upgraded. */
-  leanClose(): boolean {
-    if (!this.isLean || this.reader.immediate === undefined) return false;
-    this.reader.closeNow();
-    this.#detach(stages.closed);
-    return true;
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
-  #answer(items: unknown[]): unknown[] | Promise<unknown[]> {
-    const stage = this.#stage;
-    this.reader.taken += items.length;
-    if (stage.kind === 'general' && stage.all !== undefined) return stage.all.then(() => items);
-    this.#stage = stages.closed;
+  [Symbol.asyncIterator](): AsyncIterableIterator<unknown> {
+    return new Loop(this);
+  }
+
+  /** Like `next`, but returns `later` in place of a promise. */
+  [nextNow](): unknown {
+    if (this.#reader === null || this.#isBusy || this.#closed !== null) return later;
+    try {
+      this.#begin();
+      try {
+        return this.#reader.fillForNext() ? this.#counted(this.#reader.take()) : later;
+      } finally {
+        this.#end();
+      }
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  #open(): CursorReader {
+    this.#reader = new CursorReader(this.db, this.#scan, storeCallsOf(this.db));
+    if (this.#target !== null) this.#reader.seek(this.#target);
+    return this.#reader;
+  }
+
+  /** The cursor opens in its place among the calls that wait for the level. */
+  #openInTurn(): void {
+    try {
+      if (this.db.status === 'open' && (this.#reader ?? this.#closed) === null) this.#open();
+    } catch (error) {
+      harmless('a read tries again, and gets the error')(error);
+    }
+  }
+
+  async #opened(): Promise<CursorReader> {
+    const { db } = this;
+    if (this.#reader !== null) return this.#reader;
+    if (db.status === 'open') return this.#open();
+    if (db.status !== 'opening') throw closed();
+    return db.deferAsync(() => this.#opened(), { signal: this.#scan.signal });
+  }
+
+  async #read<T>(read: (reader: CursorReader) => Promise<T>): Promise<T> {
+    try {
+      this.#begin();
+      try {
+        return await read(this.#reader ?? (await this.#opened()));
+      } finally {
+        this.#end();
+      }
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  /** A cursor that stayed open during the pause would need a snapshot at the next commit. */
+  #allNow(reader: CursorReader, pause: Promise<void>): Promise<unknown[]> {
+    const items = reader.takeAll();
+    void reader.close();
+    this.db.detachResource(this);
+    if (pause !== noPause) delayClose(this.db, pause);
+    return pause.then(() => {
+      this.#closed ??= resolved;
+      this.#end();
+      this[onOutcome]?.();
+      return this.#countedAll(items);
+    });
+  }
+
+  async #allLater(items: Promise<unknown[]>): Promise<unknown[]> {
+    try {
+      return this.#countedAll(await items);
+    } catch (error) {
+      this.#failed(error);
+    } finally {
+      this.#end();
+      await this.close();
+    }
+  }
+
+  #begin(): void {
+    const { signal, snapshot } = this.#scan;
+    if (this.#closed !== null) throw closed();
+    if (this.#isBusy) throw busy();
+    if (signal?.aborted === true) throw iteratorAborted(signal);
+    snapshot?.ref();
+    this.#isBusy = true;
+  }
+
+  #end(): void {
+    this.#isBusy = false;
+    this.#onIdle?.();
+    this.#scan.snapshot?.unref();
+  }
+
+  #counted(item: unknown): unknown {
+    if (item !== undefined) this.#count++;
+    return item;
+  }
+
+  #countedAll(items: unknown[]): unknown[] {
+    this.#count += items.length;
     return items;
   }
 
-  #detach(stage: ScanStage): void {
-    this.#stage = stage;
-    this.iterator.db.detachResource(this.iterator as never);
+  #failed(error: unknown): never {
+    this[onOutcome]?.(error);
+    throwWithCaller(error);
   }
+
+  #release(): Promise<void> {
+    const closing = this.#reader?.close() ?? null;
+    if (closing !== null) return closing.then(() => this.#detach(), this.#failed.bind(this));
+    this.#detach();
+    return resolved;
+  }
+
+  #detach(): void {
+    this.db.detachResource(this);
+    this[onOutcome]?.();
+  }
+}
+
+// Makes it an instance of AbstractIterator, and of the subclass that Level's test suite demands of
+// a database that is opening. It inherits no behaviour.
+const { DeferredIterator } = createRequire(import.meta.url)('abstract-level/lib/deferred-iterator');
+Object.setPrototypeOf(ScanIterator.prototype, DeferredIterator.prototype);
+
+function closed(): Error {
+  return levelError('LEVEL_ITERATOR_NOT_OPEN', 'The iterator is closed; create another.');
+}
+
+function busy(): Error {
+  return levelError('LEVEL_ITERATOR_BUSY', 'The iterator is reading; await each read.');
 }
 
 /** The latest pause that the close of each level waits for. */
@@ -154,176 +261,73 @@ const awaitedPauses = new WeakMap<AnyLevel, Promise<void>>();
 function delayClose(level: AnyLevel, pause: Promise<void>): void {
   if (awaitedPauses.get(level) === pause) return;
   awaitedPauses.set(level, pause);
-  const resource = { close: () => pause, [Symbol.asyncDispose]: () => pause };
-  level.attachResource(resource);
-  void pause.then(() => level.detachResource(resource));
+  closeAfter(level, pause);
 }
 
-const staged = Symbol('staged');
+const later = Symbol('later');
 
-type ScanClass<Argument> = new (db: AnyLevel, argument: Argument) => GeneralIterator;
-
-/** No private fields: each class would have its own, and their shared code would be slow. */
-function overCursor(Base: unknown): ScanClass<IteratorScan> {
-  return class ThemisIterator extends (Base as ScanClass<object>) {
-    declare readonly [staged]: StagedScan;
-    declare [onFailure]: (error: unknown) => never | Promise<never>;
-
-    constructor(db: AnyLevel, scan: IteratorScan) {
-      super(db, scan.options);
-      this[staged] = new StagedScan(this, scan);
-      this[onFailure] = throwWithCaller;
-    }
-
-    override get count(): number {
-      return super.count + this[staged].reader.taken;
-    }
-
-    override next(...args: unknown[]): Promise<unknown> {
-      this[staged].upgrade();
-      return super.next(...args).catch(this[onFailure]);
-    }
-
-    override nextv(size: number, options?: object): Promise<unknown[]> {
-      this[staged].upgrade();
-      return super
-        .nextv(size, options)
-        .catch(Number.isInteger(size) ? this[onFailure] : throwCoded);
-    }
-
-    override all(options?: object): Promise<unknown[]> {
-      const items = this[staged].leanAll();
-      if (items !== null) return items;
-      this[staged].upgrade();
-      return super.all(options).catch(this[onFailure]);
-    }
-
-    override seek(target: unknown, options?: object): void {
-      this[staged].upgrade();
-      super.seek(target, options);
-    }
-
-    override close(): Promise<void> {
-      if (this[staged].isClosed) return resolved;
-      this[staged].upgrade();
-      return super.close();
-    }
-
-    override [Symbol.asyncIterator](): AsyncIterableIterator<unknown> {
-      return new ReadyItems(this[staged]);
-    }
-
-    _next(): Promise<unknown> {
-      return this[staged].reader.next();
-    }
-
-    _nextv(size: number): Promise<unknown[]> {
-      return this[staged].reader.nextv(size);
-    }
-
-    _all(): Promise<unknown[]> {
-      return this[staged].generalAll();
-    }
-
-    _seek(target: Uint8Array): void {
-      this[staged].reader.seek(target);
-    }
-
-    _close(): Promise<void> {
-      return this[staged].reader.close();
-    }
-  };
-}
-
-const classes = {
-  iterator: overCursor(AbstractIterator),
-  keys: overCursor(AbstractKeyIterator),
-  values: overCursor(AbstractValueIterator),
-};
-
-export function cursorIterator(level: object, scan: IteratorScan): object {
-  return new classes[scan.name](level as AnyLevel, scan);
-}
+type LoopStep = IteratorResult<unknown, unknown>;
 
 /**
- * The generator that `prototype` makes for an iterator. abstract-level closes the iterator in a
- * `finally`, which never runs if the generator is ended before its first `next`.
+ * `for await`, with the behaviour of an async generator but not its promises. It closes the
+ * iterator at its end, also if that comes before its first step.
  */
-export function closingLoop(
-  iterator: Pick<GeneralIterator, 'close'>,
-  prototype: AsyncIterable<unknown>,
-): LoopGenerator {
-  const generator = prototype[Symbol.asyncIterator].call(iterator) as LoopGenerator;
-  const { return: leave, throw: fail } = generator;
-  const close = () => iterator.close();
-  return Object.assign(generator, {
-    return: (value: undefined) => leave.call(generator, value).finally(close),
-    throw: (error: unknown) => fail.call(generator, error).finally(close),
-  });
-}
+class Loop implements AsyncIterableIterator<unknown> {
+  readonly #iterator: ScanIterator;
+  /** The last step, until it has settled; later steps must not overtake it. */
+  #pending: Promise<LoopStep> | null = null;
+  #isOver = false;
 
-/** Speeds up `for await`: an item that is in memory is returned without a step of the generator. */
-class ReadyItems implements AsyncIterableIterator<unknown> {
-  readonly #scan: StagedScan;
-  /** abstract-level's, from its first step on. */
-  #generator: LoopGenerator | null = null;
-  /** Steps of the generator that have not settled; later items must not overtake them. */
-  #steps = 0;
-  #loop: 'new' | 'running' | 'ended' = 'new';
-
-  constructor(scan: StagedScan) {
-    this.#scan = scan;
+  constructor(iterator: ScanIterator) {
+    this.#iterator = iterator;
   }
 
   next(): Promise<LoopStep> {
-    const scan = this.#scan;
-    if (this.#loop === 'ended') return Promise.resolve({ value: undefined, done: true });
-    const isRunning = this.#loop === 'running' && this.#steps === 0;
-    const value = scan.isLean
-      ? scan.reader.takeOrRead()
-      : isRunning
-        ? scan.reader.take()
-        : undefined;
-    if (value === undefined) {
-      const isOver = scan.isLean && scan.reader.isAtEnd && this.#endsLean();
-      return isOver ? this.next() : this.#step((generator) => generator.next());
+    if (this.#pending !== null || this.#isOver) return this.#queue(this.#read, undefined);
+    let value: unknown;
+    try {
+      value = this.#iterator[nextNow]();
+    } catch (error) {
+      return this.throw(error);
     }
-    this.#loop = 'running';
-    return Promise.resolve({ value, done: false });
+    if (value === later) return this.#queue(this.#read, undefined);
+    return value === undefined ? this.#return(undefined) : Promise.resolve({ value, done: false });
   }
 
-  return(value?: undefined): Promise<LoopStep> {
-    if (value === undefined && this.#loop === 'running' && this.#endsLean()) return this.next();
-    return this.#leave((generator) => generator.return(value));
+  return(value?: unknown): Promise<LoopStep> {
+    return this.#pending === null ? this.#return(value) : this.#queue(this.#return, value);
   }
 
   throw(error: unknown): Promise<LoopStep> {
-    return this.#leave((generator) => generator.throw(error));
+    return this.return().then(() => Promise.reject(error));
   }
 
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  #endsLean(): boolean {
-    if (this.#scan.leanClose()) this.#loop = 'ended';
-    return this.#loop === 'ended';
-  }
-
-  #leave(end: (generator: LoopGenerator) => Promise<LoopStep>): Promise<LoopStep> {
-    this.#loop = 'ended';
-    return this.#step(end);
-  }
-
-  async #step(step: (generator: LoopGenerator) => Promise<LoopStep>): Promise<LoopStep> {
-    this.#generator ??= closingLoop(this.#scan.iterator, general);
-    this.#steps++;
+  async #read(): Promise<LoopStep> {
     try {
-      const result = await step(this.#generator);
-      if (this.#loop !== 'ended') this.#loop = result.done === true ? 'ended' : 'running';
-      return result;
-    } finally {
-      this.#steps--;
+      const value = this.#isOver ? undefined : await this.#iterator.next();
+      if (value !== undefined) return { value, done: false };
+    } catch (error) {
+      await this.#return(undefined);
+      throw error;
     }
+    return this.#return(undefined);
+  }
+
+  #return(value: unknown): Promise<LoopStep> {
+    this.#isOver = true;
+    return this.#iterator.close().then(() => ({ value, done: true }));
+  }
+
+  #queue(step: (value: unknown) => Promise<LoopStep>, value: unknown): Promise<LoopStep> {
+    const run = () => step.call(this, value);
+    const pending = (this.#pending?.then(run, run) ?? run()).finally(() => {
+      if (this.#pending === pending) this.#pending = null;
+    });
+    this.#pending = pending;
+    return pending;
   }
 }

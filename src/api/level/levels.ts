@@ -1,4 +1,4 @@
-/** A database and its sublevels: finds the level that a call names, and encodes its keys. */
+/** A database and its sublevels: finds the level that a call names, and its parents. */
 
 import {
   type AbstractBatchOperation,
@@ -7,21 +7,8 @@ import {
   type AbstractOpenOptions,
   type Transcoder,
 } from 'abstract-level';
-import {
-  bufferOf,
-  copiedPart,
-  copyBytes,
-  invalid,
-  isBytes,
-  ThemisError,
-  utf8Bytes,
-} from '../../runtime/base/index.js';
-import { builtInOf, checkKeepsType } from './built-in-encodings.js';
-import { operationOptions } from './call-table.js';
-import { foreignSublevel } from './checked-write.js';
-import { coded } from './coded-errors.js';
+import { bufferOf, copyBytes, invalid, isBytes, ThemisError } from '../../runtime/base/index.js';
 import type { SignalOptions } from './signals.js';
-import { encodeTuple } from './tuple-keys.js';
 
 export type AnyLevel = AbstractLevel<Uint8Array, unknown, unknown>;
 
@@ -72,6 +59,10 @@ export function ownLevel<K, V>(
   throw foreignSublevel();
 }
 
+export function foreignSublevel(): ThemisError {
+  return invalid('The sublevel is one of another database; a call works within one.');
+}
+
 export function parentOf(level: AnyLevel): AnyLevel | null {
   return (level as AnyLevel & { readonly parent: AnyLevel | null }).parent;
 }
@@ -85,72 +76,15 @@ export function rootOf(level: object): unknown {
   return 'db' in level ? level.db : level;
 }
 
-/** A key of a level, encoded and with its prefix. Throws LEVEL_INVALID_KEY. */
-export function storedKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
-  try {
-    const encoding = level.keyEncoding(keyEncoding as 'utf8');
-    if (Array.isArray(key) && builtInOf(encoding)?.name === 'tuple') {
-      return encodeTuple(key, level.prefixKey(noBytes, 'buffer'));
-    }
-    return prefixed(level, encodedBytes(encoding, present(key, 'key')));
-  } catch (error) {
-    throw coded(error);
-  }
-}
-
-/** A value in the level's encoding. Throws LEVEL_INVALID_VALUE and the errors of the encoding. */
-export function storedValue(level: AnyLevel, value: unknown): Uint8Array {
-  return encodedBytes(level.valueEncoding(), present(value, 'value'));
-}
-
-function encodedBytes(encoding: { encode(data: never): unknown }, data: unknown): Uint8Array {
-  if (typeof data !== 'string' || builtInOf(encoding)?.name !== 'utf8+buffer') {
-    return bytesOf(encoding.encode(data as never));
-  }
-  // An empty Buffer is not cut from the pool, so it costs more than a short one.
-  return data === '' ? noBytes : utf8Bytes(data);
-}
-
-/** Whether the encoding returns bytes that nobody else has. */
-function encodesAnew(encoding: object, data: unknown): boolean {
-  return builtInOf(encoding) !== undefined && !ArrayBuffer.isView(data);
-}
-
-/** `storedKey` in bytes that neither the caller nor an encoding can change. */
-export function ownStoredKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
-  const stored = storedKey(level, key, keyEncoding);
-  const isNew =
-    parentOf(level) !== null || encodesAnew(level.keyEncoding(keyEncoding as 'utf8'), key);
-  return isNew ? stored : copiedPart(stored, 0, stored.length);
-}
-
-/** The same for `storedValue`, in a transaction. */
-export function ownStoredValue(
-  level: AnyLevel,
-  value: unknown,
-  valueEncoding?: unknown,
-): Uint8Array {
-  const encoding = level.valueEncoding(valueEncoding as 'utf8');
-  const stored = encodedBytes(encoding, present(value, 'value'));
-  checkKeepsType(encoding, value);
-  return encodesAnew(encoding, value) ? stored : copiedPart(stored, 0, stored.length);
+/** The TTL of a level's puts that have no expiry of their own. */
+export function defaultTtl(level: object): number | undefined {
+  return 'db' in level ? (level as { readonly ttlMs?: number }).ttlMs : undefined;
 }
 
 /** Whether a prewrite hook or a listener of `write` would see a write of this level. */
-export function isObserved(level: AnyLevel | null): boolean {
-  if (level === null) return false;
-  const hasHook = !Reflect.get(level.hooks.prewrite, 'noop');
-  return hasHook || level.listenerCount('write') > 0 || isObserved(parentOf(level));
-}
-
-/** Marks a prewrite hook whose only function is the one that applies a sublevel's TTL. */
-export const hasOnlyLifetimes = Symbol('hasOnlyLifetimes');
-
-/** Whether code of the application would get the options of a write of this level. */
 export function isHooked(level: AnyLevel | null): boolean {
   if (level === null) return false;
-  const { prewrite } = level.hooks;
-  const hasHook = !Reflect.get(prewrite, 'noop') && !Reflect.get(prewrite, hasOnlyLifetimes);
+  const hasHook = !(level.hooks.prewrite as { readonly noop?: boolean }).noop;
   return hasHook || level.listenerCount('write') > 0 || isHooked(parentOf(level));
 }
 
@@ -159,20 +93,30 @@ export function isListened(level: AnyLevel | null): boolean {
   return level !== null && (level.listenerCount('write') > 0 || isListened(parentOf(level)));
 }
 
-const noBytes = Buffer.alloc(0);
+/** Makes the close of a level wait for work that never rejects. */
+export function closeAfter(level: AnyLevel, work: Promise<void>): void {
+  const resource = { close: () => work, [Symbol.asyncDispose]: () => work };
+  level.attachResource(resource);
+  void work.then(() => level.detachResource(resource));
+}
+
+export const noBytes = Buffer.alloc(0);
 
 /** `isLocal`: with the prefix of this level only, as its parent takes the key. */
 export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uint8Array {
-  if (parentOf(level) === null) return level.prefixKey(bufferOf(key), 'buffer', isLocal);
-  // For short keys, two loops beat the `Buffer.concat` of `prefixKey`.
-  const prefix = level.prefixKey(noBytes, 'buffer', isLocal);
+  if (parentOf(level) === null) return bufferOf(key);
+  return joinedBytes(level.prefixKey(noBytes, 'buffer', isLocal), key);
+}
+
+/** For short keys, two loops beat `Buffer.concat`. */
+export function joinedBytes(prefix: Uint8Array, key: Uint8Array): Buffer {
   const whole = Buffer.allocUnsafe(prefix.length + key.length);
   copyBytes(whole, 0, prefix, 0, prefix.length);
   copyBytes(whole, prefix.length, key, 0, key.length);
   return whole;
 }
 
-/** Throws LEVEL_INVALID_KEY or LEVEL_INVALID_VALUE, as abstract-level's methods do. */
+/** Throws LEVEL_INVALID_KEY or LEVEL_INVALID_VALUE. */
 export function present<T>(value: T, what: 'key' | 'value'): T {
   if (value !== null && value !== undefined) return value;
   const code = what === 'key' ? 'LEVEL_INVALID_KEY' : 'LEVEL_INVALID_VALUE';
@@ -186,21 +130,4 @@ export function bytesOf(encoded: unknown): Uint8Array {
 /** Like abstract-level, treats any value that is no object as absent options. */
 export function optionsOf<T extends object>(options: T | undefined): Partial<T> {
   return typeof options === 'object' && options !== null ? options : {};
-}
-
-/**
- * The options of a batch for the parent of its level. The omitted options are already in the
- * caller's operations, and must not apply to the operations that hooks have added.
- */
-export function forParent(options: object): object {
-  if (!ofOwnOperations.some((name) => name in options)) return options;
-  const kept = Reflect.ownKeys(options).filter((name) => !ofOwnOperations.includes(name));
-  return Object.fromEntries(kept.map((name) => [name, Reflect.get(options, name)]));
-}
-
-const ofOwnOperations: readonly PropertyKey[] = [...operationOptions, 'sublevel'];
-
-/** Whether `level` is `outer`, or lies below it. */
-export function isWithin(level: AnyLevel | null, outer: AnyLevel): boolean {
-  return level !== null && (level === outer || isWithin(parentOf(level), outer));
 }

@@ -1,16 +1,16 @@
 /** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
-import { copyBytes, invalid, type KeyRange } from '../../runtime/base/index.js';
+import { invalid, type KeyRange } from '../../runtime/base/index.js';
 import { ownRange } from '../../storage/state/index.js';
 import { type BoundCheckOption, boundCheckFor } from './bound-types.js';
 import {
   asEncoded,
-  builtInOf,
+  type BuiltInEncoding,
   differsFromItsString,
   type EncodedSpan,
-  spanFrom,
 } from './built-in-encodings.js';
 import { isOptions } from './call-options.js';
-import { type AnyLevel, bytesOf, prefixed } from './levels.js';
+import { codecOf, type LevelCodec } from './codec.js';
+import type { AnyLevel } from './levels.js';
 
 /** A key, or the first elements of a tuple. */
 export type Beginning<K> = K extends readonly unknown[] ? Readonly<Partial<K>> : K;
@@ -38,26 +38,21 @@ export interface KeyBounds<K> extends PrefixOption<K> {
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
 type BoundName = (typeof bounds)[number];
 
-type GivenRange = { -readonly [Name in keyof KeyBounds<unknown>]?: unknown } & {
+export interface GivenRange extends Partial<Record<BoundName | 'prefix', unknown>> {
   readonly keyEncoding?: unknown;
   readonly limit?: unknown;
   readonly reverse?: unknown;
-};
-
-interface KeyEncoding {
-  encode(key: unknown): unknown;
-  decode(bytes: never): unknown;
 }
 
-function encodingIn(level: AnyLevel, { keyEncoding }: GivenRange): KeyEncoding {
-  return level.keyEncoding(keyEncoding as 'utf8');
+function builtInFor(level: AnyLevel, range: GivenRange): BuiltInEncoding | undefined {
+  return codecOf(level, range).keys.builtIn;
 }
 
 /**
- * The range in the terms of abstract-level, which knows no prefix and would encode an absent
- * bound as a key. Copies the options only if they change. Throws THEMIS_CONFIG_INVALID.
+ * The range with bounds in place of its prefix, and without its absent bounds. Copies the options
+ * only if they change. Throws THEMIS_CONFIG_INVALID.
  *
- * `isLevelCall`: the caller is one of abstract-level's own methods.
+ * `isLevelCall`: the caller is one of Level's own methods.
  */
 export function levelRange<T extends GivenRange>(
   level: AnyLevel,
@@ -77,7 +72,7 @@ export function levelRange<T extends GivenRange>(
   const hasTuples = isOfTuples(level, range);
   checkOneBoundPerEnd(range, isLevelCall && !hasPrefix && !hasTuples);
   checkOrderIsKept(level, range);
-  const bounded = hasPrefix ? (narrowed(encodingIn(level, options), range) as T) : range;
+  const bounded = hasPrefix ? (narrowed(builtInFor(level, options), range) as T) : range;
   if (!hasTuples) return bounded;
   const boundCheck = boundCheckFor(level, range, isClear);
   return boundCheck === null ? bounded : { ...bounded, boundCheck };
@@ -86,7 +81,7 @@ export function levelRange<T extends GivenRange>(
 function isOfTuples(level: AnyLevel, range: GivenRange): boolean {
   const { prefix, gte, gt, lte, lt } = range;
   if (!Array.isArray(prefix ?? gte ?? gt ?? lte ?? lt)) return false;
-  return builtInOf(encodingIn(level, range))?.name === 'tuple';
+  return builtInFor(level, range)?.name === 'tuple';
 }
 
 function checkOneBoundPerEnd(range: GivenRange, isLevelRange: boolean): void {
@@ -108,7 +103,7 @@ function checkOrderIsKept(level: AnyLevel, range: GivenRange): void {
   const low = range.gte ?? range.gt;
   const high = range.lte ?? range.lt;
   if (!differsFromItsString(low) && !differsFromItsString(high)) return;
-  const { name = '', storesText } = builtInOf(encodingIn(level, range)) ?? {};
+  const { name = '', storesText } = builtInFor(level, range) ?? {};
   // abstract-level's test suite shows the event `clear` with `{ gt: 567, custom: 123 }`.
   const isDemanded = typeof range.gt === 'number' && !high && 'custom' in range;
   // JSON returns a key as a number, which is a right cursor for the next page.
@@ -159,55 +154,34 @@ function isTwin(one: string, name: string, absent: readonly string[]): boolean {
   return one[0] === name[0] && !absent.includes(one);
 }
 
-/** The range with the encoded keys of the store. Takes the result of `levelRange`. */
+/** The range in the keys of the store, without the reserved ones. Takes the result of `levelRange`. */
 export function storedRange(level: AnyLevel, range: GivenRange): KeyRange {
-  const encoding = encodingIn(level, range);
-  const [gte, gt, lte, lt] = bounds.map((name) => {
-    return name in range ? prefixed(level, bytesOf(encoding.encode(range[name]))) : undefined;
-  });
-  const [first, end] = spanFrom(Buffer.from(prefixed(level, Buffer.alloc(0))));
-  const high = lt ?? end;
-  return ownRange({
-    ...(gte === undefined && gt !== undefined ? { gt } : { gte: gte ?? first }),
-    ...(lte !== undefined ? { lte } : high !== null && { lt: high }),
+  return ownRange(storedBounds(codecOf(level, range), range));
+}
+
+/** Like `storedRange`, but it may share the caller's bytes, and include reserved keys. */
+export function storedBounds(codec: LevelCodec, range: GivenRange): KeyRange {
+  const { prefix } = codec;
+  const stored: { -readonly [Name in keyof KeyRange]: KeyRange[Name] } = {
     reverse: Boolean(range.reverse),
-  });
-}
-
-/** The encoded range of a sublevel in the keys of the store. */
-export function prefixedRange(prefix: string, { gte, gt, lte, lt, reverse }: KeyRange): KeyRange {
-  const range: { -readonly [Name in keyof KeyRange]: KeyRange[Name] } = { reverse };
-  if (gte === undefined && gt !== undefined) range.gt = afterPrefix(prefix, gt);
-  else range.gte = afterPrefix(prefix, gte ?? noKey);
-  if (lte !== undefined) range.lte = afterPrefix(prefix, lte);
-  else range.lt = lt === undefined ? endOfSublevel(prefix) : afterPrefix(prefix, lt);
-  return range;
-}
-
-/** The first key after those of a sublevel. It belongs to the parent. */
-export function endOfSublevel(prefix: string): Uint8Array {
-  const end = afterPrefix(prefix, noKey);
-  end[prefix.length - 1] = prefix.charCodeAt(prefix.length - 1) + 1;
-  return end;
-}
-
-const noKey = new Uint8Array(0);
-
-function afterPrefix(prefix: string, key: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(prefix.length + key.length);
-  for (let at = 0; at < prefix.length; at++) bytes[at] = prefix.charCodeAt(at);
-  copyBytes(bytes, prefix.length, key, 0, key.length);
-  return bytes;
+  };
+  if ('gte' in range) stored.gte = codec.bound(range.gte);
+  else if ('gt' in range) stored.gt = codec.bound(range.gt);
+  else if (prefix.length > 0) stored.gte = prefix;
+  if ('lte' in range) stored.lte = codec.bound(range.lte);
+  else if ('lt' in range) stored.lt = codec.bound(range.lt);
+  else if (prefix.length > 0) stored.lt = codec.end;
+  return stored;
 }
 
 /** Encodings such as charwise give `undefined` and `null` a place in their order. */
 function isAbsent(level: AnyLevel, options: GivenRange, name: BoundName): boolean {
   const bound = options[name];
   if (bound !== undefined && bound !== null) return false;
-  const encoding = encodingIn(level, options);
-  if (builtInOf(encoding) !== undefined) return true;
+  const { encoding, builtIn } = codecOf(level, options).keys;
+  if (builtIn !== undefined) return true;
   try {
-    return encoding.decode(encoding.encode(bound) as never) !== bound;
+    return encoding.decode(encoding.encode(bound as never) as never) !== bound;
   } catch {
     return true;
   }
@@ -223,12 +197,11 @@ export function checkWithinPrefix(name: string, bound: Buffer, [low, high]: Enco
 }
 
 /** Replaces the prefix by bounds, at each end for which the caller gave none. */
-function narrowed(encoding: KeyEncoding, range: GivenRange): GivenRange {
+function narrowed(builtIn: BuiltInEncoding | undefined, range: GivenRange): GivenRange {
   const { prefix, gte, gt, lte, lt, ...others } = range;
   if (prefix === undefined || prefix === null || Number.isNaN(prefix)) {
     throw invalid(`prefix is ${prefix}; give the beginning of the keys, or leave the option out.`);
   }
-  const builtIn = builtInOf(encoding);
   if (builtIn === undefined) {
     throw invalid('prefix needs a built-in keyEncoding; give the bounds gte and lt.');
   }

@@ -32,19 +32,18 @@ import {
   StoreLevel,
   type StoreLevelDeps,
 } from './store-level.js';
+import { traceCalls } from './traced-calls.js';
 
 export const callStore = Symbol('callStore');
 
 export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   readonly #registry: ThemisOptions['registry'];
-  /** True until the methods are wrapped for tracing; the wrappers outlast a close. */
-  #wantsSpans: boolean;
   #unregister: (() => void) | null = null;
 
   constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
     super(features, options, deps);
     this.#registry = options?.registry;
-    this.#wantsSpans = String(options?.tracing) === 'true';
+    if (String(options?.tracing) === 'true') traceCalls(this);
   }
 
   abstract get location(): string;
@@ -96,11 +95,6 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
   }
 
   override async _open(flags: OpenFlags): Promise<void> {
-    if (this.#wantsSpans) {
-      // Loaded on demand, so that a database without tracing pays nothing for it.
-      (await import('./traced-calls.js')).traceCalls(this, this.location);
-      this.#wantsSpans = false;
-    }
     await super._open(flags);
     const scrape = this[openedStore]().scrape?.bind(this[openedStore]());
     if (this.#registry === undefined || scrape === undefined) return;

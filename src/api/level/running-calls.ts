@@ -1,5 +1,5 @@
 /**
- * Calls that need abstract-level open until they end, so `close` waits for them: transactions, and
+ * Calls that need the database open until they end, so `close` waits for them: transactions, and
  * calls that wait for the postopen hook of a sublevel.
  */
 

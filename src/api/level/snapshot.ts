@@ -48,7 +48,7 @@ export class ThemisSnapshot extends Snapshot {
     return this.#pin.sinceMs;
   }
 
-  /** Called by abstract-level before each read. Throws THEMIS_SNAPSHOT_EXPIRED. */
+  /** Called before each read. Throws THEMIS_SNAPSHOT_EXPIRED. */
   override ref(): void {
     this.#pin.check();
     super.ref();
@@ -69,4 +69,29 @@ export class ThemisSnapshot extends Snapshot {
     this.#store.releaseSnapshot(this.version);
     await this.#store.pins.nextTurn();
   }
+}
+
+/** The option `snapshot`. Throws THEMIS_CONFIG_INVALID. */
+export function checkedSnapshot(given: unknown): ThemisSnapshot | undefined {
+  if (given === undefined || given === null) return undefined;
+  if (given instanceof ThemisSnapshot) return given;
+  throw invalid('snapshot is none; give one of db.snapshot().');
+}
+
+/** For a read that needs the snapshot only during its call. Throws LEVEL_SNAPSHOT_NOT_OPEN. */
+export function openVersion(given: unknown, store: object): number | undefined {
+  const snapshot = checkedSnapshot(given);
+  snapshot?.ref();
+  snapshot?.unref();
+  return snapshot?.versionIn(store);
+}
+
+/** Makes a close of the snapshot wait for the work. Throws LEVEL_SNAPSHOT_NOT_OPEN. */
+export function whileOpen<T>(
+  snapshot: ThemisSnapshot | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
+  if (snapshot === undefined) return work();
+  snapshot.ref();
+  return Promise.try(work).finally(() => snapshot.unref());
 }

@@ -1,9 +1,9 @@
 /**
  * Keeps the events `write` of one key in the order of the log.
  *
- * abstract-level emits the event when the promise of a write settles. Writes that commit together
- * reach that point after different numbers of microtasks. So once a level has a listener, the
- * writes that end in one tick resolve in call order, each after the events of the one before.
+ * A level emits the event when the promise of a write settles. Writes that commit together reach
+ * that point after different numbers of microtasks. So the writes with events that end in one tick
+ * resolve in call order, each after the events of the one before.
  */
 import { atEndOfTick } from '../../runtime/io/index.js';
 
@@ -13,22 +13,12 @@ interface EndedWrite {
 }
 
 export class WriteEventOrder {
-  #isListened = false;
   #calls = 0;
   #ended: EndedWrite[] = [];
   /** The writes that are being resolved, the next one last. */
   #due: EndedWrite[] = [];
 
-  /** A listener of `newListener`, for the database and each of its sublevels. */
-  readonly noteListener = (event: string): void => {
-    this.#isListened ||= event === 'write';
-  };
-
   ordered(written: Promise<void>): Promise<void> {
-    return this.#isListened ? this.#inOrder(written) : written;
-  }
-
-  #inOrder(written: Promise<void>): Promise<void> {
     const call = this.#calls++;
     return new Promise((resolve, reject) => {
       written.then(() => {

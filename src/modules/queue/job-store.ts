@@ -11,13 +11,8 @@
  *
  * Invariant: a state has the one slot that it names, and its data unless the job is removed.
  */
-import {
-  defaultTtl,
-  reservedSublevel,
-  type SublevelOf,
-  type Transaction,
-} from '../../api/database/index.js';
-import { type AnyLevel, ownStoredValue, storedKey } from '../../api/level/index.js';
+import { reservedSublevel, type SublevelOf, type Transaction } from '../../api/database/index.js';
+import { type AnyLevel, defaultTtl, ownStoredValue, storedKey } from '../../api/level/index.js';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { codeOf } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';

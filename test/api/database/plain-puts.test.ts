@@ -1,4 +1,4 @@
-/** Puts without options take a shorter way than those with options, and must write the same. */
+/** Strings are encoded without their encoding's function, and must get the same bytes. */
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -3,7 +3,7 @@ import { ProxyTracerProvider, type Span, type Tracer, trace } from '@opentelemet
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/api/database/index.js';
+import { open, Themis } from '../../../src/api/database/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
@@ -107,6 +107,20 @@ test('a call has one span and its error, at whichever level', async () => {
   }
   await db.close();
   assert.equal(ended, []);
+});
+
+test('calls and sublevels from before the open have spans, as chained batches do', async () => {
+  const ended = recordSpans();
+  await using db = new Themis(temporaryFolder(), { ...small, tracing: true });
+  const level = db.sublevel('s');
+  await Promise.all([db.put('a', '1'), level.increment('n')]);
+  await level.get('n');
+  await db.batch().del('a').write();
+  const names = ['batch', 'get', 'increment', 'put'];
+  assert.equal(
+    ended.sort(),
+    names.map((name) => `themis.${name} themis`),
+  );
 });
 
 test.run();

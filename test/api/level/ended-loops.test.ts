@@ -30,13 +30,6 @@ async function checkCloses(level: () => Pick<Themis, 'iterator' | 'keys' | 'valu
   }
 }
 
-/** Its scans go through the iterators of abstract-level. */
-class Subclass extends Themis {
-  override _iterator(options: never): object {
-    return super._iterator(options);
-  }
-}
-
 test('of a database, a new sublevel and a transaction', async () => {
   await using db = await openMemory();
   await checkCloses(() => db);
@@ -44,14 +37,22 @@ test('of a database, a new sublevel and a transaction', async () => {
   await db.transaction((tx) => checkCloses(() => tx as never));
 });
 
-test('of an opening database and of a subclass, whose sublevels keep their bounds', async () => {
-  await using db = new Subclass(temporaryFolder());
+test('of an opening database, whose sublevels keep their bounds', async () => {
+  await using db = new Themis(temporaryFolder());
   await checkCloses(() => db);
   await checkCloses(() => db);
   const level = db.sublevel('s');
   await db.batch(['!s!a', '!s"'].map((key) => ({ type: 'put', key, value: '' })));
   await checkCloses(() => level as never);
   assert.equal(await level.keys().all(), ['a']);
+});
+
+test('the close of a database ends the iterator and the batch of a new sublevel', async () => {
+  const db = await openMemory();
+  const [scan, batch] = [db.sublevel('a').keys(), db.sublevel('b').sublevel('c').batch()];
+  await db.close();
+  assert.is(await scan.next().catch(({ code }) => code), 'LEVEL_ITERATOR_NOT_OPEN');
+  assert.is(await batch.write().catch(({ code }) => code), 'LEVEL_BATCH_NOT_OPEN');
 });
 
 test.run();

@@ -2,14 +2,16 @@
 import { AbstractLevel } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { cursorIterator } from '../../../src/api/level/iterator.js';
-import type { IteratorOptions } from '../../../src/api/level/level-options.js';
+import { defineLevelMethods } from '../../../src/api/level/index.js';
+import { StoreCalls, storeCalls } from '../../../src/api/level/store-calls.js';
+import { nodeClock } from '../../../src/runtime/io/index.js';
 import { unmeasured } from '../../../src/runtime/slo/index.js';
 import {
   BlobReference,
   type StoreCursor,
   type StoredValue,
 } from '../../../src/storage/state/index.js';
+import type { PublicStore } from '../../../src/store/contract/index.js';
 import { lastingPins } from '../database/lasting-pins.js';
 
 const both = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
@@ -21,6 +23,10 @@ async function readBlob(reference: BlobReference): Promise<Buffer> {
 
 /** A database whose iterators are over a cursor that the test gave it. */
 class LevelOverCursor extends AbstractLevel<Uint8Array, Uint8Array, Uint8Array> {
+  static {
+    defineLevelMethods(LevelOverCursor.prototype);
+  }
+
   readonly #cursor: StoreCursor;
 
   constructor(cursor: StoreCursor) {
@@ -28,10 +34,14 @@ class LevelOverCursor extends AbstractLevel<Uint8Array, Uint8Array, Uint8Array> 
     this.#cursor = cursor;
   }
 
-  _iterator(options: IteratorOptions): object {
-    const store = { pins: lastingPins(), whole: readBlob, calls: unmeasured };
-    const scan = { options, bounds: options, prefixBytes: 0, cursor: this.#cursor, store };
-    return cursorIterator(this, { ...scan, name: 'iterator', isDirect: true });
+  [storeCalls](): StoreCalls {
+    const store: Partial<PublicStore> = {
+      pins: lastingPins(),
+      whole: readBlob,
+      calls: unmeasured,
+      iterate: () => this.#cursor,
+    };
+    return new StoreCalls(store as PublicStore, nodeClock());
   }
 }
 

@@ -1,8 +1,9 @@
-/** The lean stage of iterators against abstract-level's methods, and against a history. */
+/** Iterators that answer from memory against abstract-level's iterator, and against a history. */
+import { AbstractIterator, AbstractKeyIterator } from 'abstract-level';
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, Themis } from '../../../src/index.js';
+import { open, type Themis } from '../../../src/index.js';
 import { findWrongKeys, type KeyEvent } from '../../../src/tools/checker/index.js';
 import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
@@ -13,14 +14,29 @@ type Scan = ReturnType<Themis['iterator']>;
 const seed = randomSeed();
 const small = { segmentBytes: 1 << 22 };
 
-/** A database that overrides `_iterator` gets no lean stage, and abstract-level's sublevels. */
-function withoutLean<T>(db: Themis, create: () => T): T {
-  db._iterator = (options) => Themis.prototype._iterator.call(db, options);
-  try {
-    return create();
-  } finally {
-    Reflect.deleteProperty(db, '_iterator');
+const Base: new (level: object, options: object) => Scan = AbstractKeyIterator as never;
+const undecoded = { decode: (item: unknown) => item };
+
+/** abstract-level's states, counts and loop, over a scan that its signal keeps from memory. */
+class Reference extends Base {
+  readonly #scan: Scan;
+  #target = '';
+
+  constructor(level: Themis, name: 'iterator', range: { readonly limit?: number }) {
+    super(level, { limit: range.limit, [Reflect.get(AbstractIterator, 'keyEncoding')]: undecoded });
+    this.#scan = level[name]({ ...range, signal: new AbortController().signal });
   }
+
+  override seek(target: string): void {
+    this.#target = target;
+    super.seek('', { keyEncoding: 'utf8' });
+  }
+
+  _seek = () => this.#scan.seek(this.#target);
+  _next = () => this.#scan.next();
+  _nextv = (size: number) => this.#scan.nextv(size);
+  _all = () => this.#scan.all();
+  _close = () => this.#scan.close();
 }
 
 const number = fc.nat(29);
@@ -81,8 +97,8 @@ async function outcomeOf(run: () => unknown): Promise<unknown> {
   try {
     return { result: await run() };
   } catch (error) {
-    const { name, code, message } = error as Error & { code?: string };
-    return { name, code, message };
+    const { code, message } = error as Error & { code?: string };
+    return code?.startsWith('LEVEL_ITERATOR_') ? { code } : { code, message };
   }
 }
 
@@ -92,6 +108,8 @@ class Reader {
   readonly #scan: Scan;
   readonly #keyOf: (at: number) => unknown;
   readonly #loop: AsyncGenerator<unknown, void>;
+  /** A read has found no further item. */
+  #isAtEnd = false;
 
   constructor(level: Themis, scan: Scan, keyOf: (at: number) => unknown) {
     [this.#level, this.#scan, this.#keyOf] = [level, scan, keyOf];
@@ -104,15 +122,21 @@ class Reader {
 
   async #step(step: Exclude<Step, { kind: 'write' }>): Promise<unknown> {
     if (step.kind === 'all') return this.#scan.all();
-    if (step.kind === 'call') return this.#call(step.call, step.at);
+    if (step.kind === 'call') {
+      const result = await this.#call(step.call, step.at);
+      if (step.call === 'seek') this.#isAtEnd = false;
+      else if (step.call.startsWith('next')) this.#isAtEnd = [result ?? []].flat().length === 0;
+      return result;
+    }
     if (step.kind === 'duringAll') {
-      // At the limit, abstract-level refuses a second call as closed, and the lean stage as busy.
-      if (this.#scan.count >= this.#scan.limit) return this.#scan.all();
+      // At the end, abstract-level refuses a second call as closed, and Themis as busy.
+      if (this.#isAtEnd || this.#scan.count >= this.#scan.limit) return this.#scan.all();
       const all = outcomeOf(() => this.#scan.all());
       return Promise.all([all, outcomeOf(() => this.#call(step.call, step.at))]);
     }
     const results = [];
-    for (let left = step.at % 14; left > 0; left--) results.push(await this.#loop.next());
+    // abstract-level does not close a loop that ends before its first step.
+    for (let left = 1 + (step.at % 14); left > 0; left--) results.push(await this.#loop.next());
     if (step.kind === 'break') results.push(await this.#loop.return());
     if (step.kind === 'throw') results.push(await this.#loop.throw(new Error('of the caller')));
     return results;
@@ -128,7 +152,7 @@ class Reader {
   }
 }
 
-test('random programs have the same outcomes with and without the lean stage', async () => {
+test('random programs have the outcomes of abstract-level', async () => {
   await using db = await open(temporaryFolder(), small);
   await db.put('~ballast', 'b'.repeat(60_000));
   const property = fc.property(program, async (given) => {
@@ -150,8 +174,8 @@ test('random programs have the same outcomes with and without the lean stage', a
     for (const [name, at] of Object.entries(given.bounds)) {
       range[given.isFlipped ? { gte: 'gt', lt: 'lte' }[name as 'lt'] : name] = keyOf(at);
     }
-    const create = (level: Themis) => level[given.name as 'iterator'](range);
-    const scans = [create(lean), withoutLean(db, () => create(general))];
+    const name = given.name as 'iterator';
+    const scans = [lean[name](range), new Reference(general, name, range)];
     const readers = [lean, general].map((level, at) => new Reader(level, scans[at] as Scan, keyOf));
 
     for (const step of given.steps) {
@@ -180,8 +204,8 @@ test('an entry that cannot be decoded counts toward the limit', async () => {
     await level.batch(
       ['1', '{', '3', '4'].map((value, at) => ({ type: 'put', key: `k${at}`, value })),
     );
-    const create = () => level.values({ gte: 'k', limit: 3, valueEncoding: 'json' });
-    for (const scan of [create(), withoutLean(db, create)]) {
+    for (const signal of [undefined, new AbortController().signal]) {
+      const scan = level.values({ gte: 'k', limit: 3, valueEncoding: 'json', signal });
       assert.is(await scan.next(), 1);
       assert.is(await scan.next().catch(({ code }) => code), 'LEVEL_DECODE_ERROR');
       assert.equal(await scan.all(), [3]);

@@ -85,19 +85,6 @@ test("an application's encoding of views gets bytes, also under the name json", 
   await db.close();
 });
 
-test('a subclass sees every get', async () => {
-  let gets = 0;
-  class Counting extends Themis {
-    override _get(...call: Parameters<Themis['_get']>): Promise<Buffer | undefined> {
-      gets++;
-      return super._get(...call);
-    }
-  }
-  const db = await filled(new Counting(temporaryFolder(), small));
-  assert.equal([await db.get('k01'), await db.get('k01'), gets], ['1', '1', 2]);
-  await db.close();
-});
-
 test('for await obeys what its body does to the iterator', async () => {
   const db = await filled(await open(temporaryFolder(), small));
   const opened = () => {
