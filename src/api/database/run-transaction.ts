@@ -1,197 +1,194 @@
-/** Runs the callbacks of `db.transaction`, and commits their writes. */
+/**
+ * One call of `db.transaction`, from the check of its options to its events.
+ *
+ * The store makes *attempts* until one commits. Each attempt gets a *run* of the callback:
+ *
+ * 1. begin    the run before it ends, and the new one gets its scope and its writes
+ * 2. call     the callback gets `tx`
+ * 3. finish   the writes that the callback has left pending end, or fail the transaction
+ * 4. commit   the writes go to the store, in their order among the database's calls
+ *
+ * A store takes these steps in one of two forms. `general` has a promise for each. A call without
+ * a signal, a lease or records also offers them as the methods of LeanWork, where the store
+ * commits by itself; it turns to the general form when a lean attempt cannot go on.
+ *
+ * Invariant: every run but the latest has ended.
+ */
 
-import type { AbstractLevel } from 'abstract-level';
-import { checkFence, fenceWrite } from '../../protocols/leases/index.js';
-import {
-  type Attempt,
-  commitProtocols,
-  defaultBudget,
-  defaultProtocol,
-  type Isolation,
-  type LeanWork,
-  type OutcomeReceiver,
-  type ProtocolName,
-  readingWork,
-  type TransactionBudget,
-  type TransactionOperation,
-  type TransactionWork,
+import { fenceWrite } from '../../protocols/leases/index.js';
+import type {
+  Attempt,
+  Isolation,
+  LeanWork,
+  OutcomeReceiver,
+  TransactionOperation,
+  TransactionWork,
 } from '../../protocols/transaction/index.js';
-import { codeOf, invalid, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { codeOf, must, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { excuse, kinds, unmeasured } from '../../runtime/slo/index.js';
-import { ownKey } from '../../storage/state/index.js';
+import { excuse, kinds } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { runOwnTransaction } from '../../store/writes/index.js';
 import {
   abortable,
   CallbackScope,
-  callOptions,
   checkSignal,
   checkWriteBeside,
-  codecOf,
   hasSpoiledItself,
   inheritedScope,
-  isHooked,
-  keptKey,
-  levelIn,
+  noOptions,
   noSignal,
   noteInheritedWrite,
-  ownOptions,
   ownScope,
   sendCommit,
 } from '../level/index.js';
 import { CallbackWrites } from './callback-writes.js';
-import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
-import { type CallbackRun, soleUpdate, Transaction } from './transaction.js';
+import type { TransactionOptions } from './entry-methods.js';
+import { type CallbackRun, soleUpdate, Transaction, type TransactionLevel } from './transaction.js';
+import { checkedTerms, type TransactionTerms } from './transaction-terms.js';
 import { type SoleUpdate, UpdateGroups, updatedKey } from './update-groups.js';
 
-type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
-
 interface TransactionCall<K, V, T> {
-  readonly db: Database<K, V>;
+  readonly db: TransactionLevel<K, V>;
   readonly clock: Clock;
-  /** Throws when the store is not open. */
-  readonly store: () => PublicStore;
+  readonly store: PublicStore;
   readonly callback: (tx: Transaction<K, V>) => Promise<T> | T;
   readonly options: TransactionOptions;
   readonly records?: TransactionRecords;
 }
 
 /** Reserved keys that belong to a transaction; its hooks and events do not see them. */
-export interface TransactionRecords {
+interface TransactionRecords {
   /** Called before the callback runs, each time. */
   begin(scope: CallbackScope): void;
   /** Operations that are committed with the writes of the callback. */
   operations(): readonly TransactionOperation[];
 }
 
-/** Runs a transaction and records its latency, which includes the callback and its retries. */
-export function timedTransaction<K, V, T>(
-  store: PublicStore | null,
-  call: TransactionCall<K, V, T>,
-): Promise<T> {
-  const calls = store?.calls ?? unmeasured;
+/** Its recorded latency includes the callback and its retries. */
+export function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
+  const { calls, transactions } = call.store;
   const beganMs = calls.begin(kinds.transaction);
+  let result: Promise<T>;
   try {
-    return calls.end(kinds.transaction, beganMs, runGrouped(call));
+    const update: SoleUpdate | undefined = Object(call.callback)[soleUpdate];
+    const key = update === undefined ? null : updatedKey(update);
+    checkWriteBeside(transactions, key === null ? [] : [{ key }]);
+    result = update === undefined || key === null ? runAlone(call) : runUpdate(call, update, key);
   } catch (error) {
-    return calls.end(kinds.transaction, beganMs, Promise.reject(error));
+    result = Promise.reject(error);
   }
+  return calls.end(kinds.transaction, beganMs, result);
 }
 
 const updateGroups = new WeakMap<PublicStore, UpdateGroups>();
 
-/** Lets an update share its transaction with other updates of its key. */
-function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
-  const store = call.store();
-  const update: SoleUpdate | undefined = Object(call.callback)[soleUpdate];
-  const key = update === undefined ? null : updatedKey(update);
-  checkWriteBeside(store.transactions, key === null ? [] : [{ key }]);
-  if (update === undefined || key === null) return runTransaction(call);
-  const groups =
-    updateGroups.get(store) ??
-    new UpdateGroups(store, async (callback) => {
-      return runTransaction({ ...call, callback, options: noOptions });
-    });
-  updateGroups.set(store, groups);
-  return groups.run(key, update, () => runTransaction(call)) as Promise<T>;
+/** An update may share its transaction with other updates of its key. */
+function runUpdate<K, V, T>(call: TransactionCall<K, V, T>, update: SoleUpdate, key: Uint8Array) {
+  const { db, clock, store } = call;
+  const groups = updateGroups.getOrInsertComputed(store, () => groupsOf(db, clock, store));
+  return groups.run(key, update, () => runAlone(call)) as Promise<T>;
 }
 
-/** Throws if the call is refused. */
-function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
-  return new RunningTransaction(call).result();
+function groupsOf<K, V>(db: TransactionLevel<K, V>, clock: Clock, store: PublicStore) {
+  return new UpdateGroups(store, async (callback) =>
+    runAlone({ db, clock, store, callback, options: noOptions }),
+  );
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+function runAlone<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
+  return new RunningTransaction(call).start();
+}
+
+/** One run of the callback. */
+class OneRun<K, V, T> implements CallbackRun {
+  readonly scope: CallbackScope;
+  readonly writes: CallbackWrites;
+  readonly isolation: Isolation;
+  readonly #call: TransactionCall<K, V, T>;
+
+  constructor(
+    call: TransactionCall<K, V, T>,
+    attempt: Attempt,
+    isolation: Isolation,
+    outer: CallbackScope | null,
+  ) {
+    const { transactions, arbitration } = call.store;
+    this.#call = call;
+    this.isolation = isolation;
+    this.writes = new CallbackWrites(attempt, call.clock, arbitration);
+    this.scope = new CallbackScope(transactions, attempt, this.writes, outer);
+    this.scope.begin();
+    call.records?.begin(this.scope);
+  }
+
+  call<R>(receiver: OutcomeReceiver<T, R>): Promise<Awaited<R>> {
+    return this.scope.runFor(receiver, this.#call.callback, new Transaction(this.#call.db, this));
+  }
+
+  /**
+   * Code that awaits a call which the callback has left running, as in `forEach(async …)`, may
+   * write next. That write is refused, so the commit waits for it: it would have half the writes.
+   */
+  finish(result: T): Promise<T> | T {
+    const finished = this.writes.finish(result);
+    const continued = this.scope.whenContinued();
+    if (continued === null) return finished;
+    const both = finished instanceof Promise ? Promise.all([finished, continued]) : continued;
+    return both.then(() => this.finish(result));
+  }
+
+  /** Keeps an error of the callback's own out of the objectives, and returns it. */
+  thrown(error: unknown): unknown {
+    if (error instanceof Error && codeOf(error) !== codeOf(this.scope.failure)) excuse(error);
+    return error;
+  }
+
+  /** Idempotent. */
+  end(): void {
+    this.writes.end();
+    this.scope.end();
+  }
 }
 
 /** Once may be chance: a shared queue runs the jobs of other requests in a callback's context. */
 const spoiledRunsMax = 2;
 
-const ignore = (): void => undefined;
-
-/** One call of `transaction`. Invariant: only the scope of the latest run has not ended. */
 class RunningTransaction<K, V, T> implements LeanWork<T> {
   readonly #call: TransactionCall<K, V, T>;
-  readonly #store: PublicStore;
   readonly #terms: TransactionTerms;
-  readonly #isolation: Isolation;
-  readonly #outer: CallbackScope | null;
+  readonly #outcome = Promise.withResolvers<T>();
+  /** The run of another store's transaction, if its callback makes this call. */
+  readonly #outer = ownScope();
   /** The run of another transaction, if this call has its context. */
   readonly #inherited: CallbackScope | null;
   #runs = 0;
   /** Runs that a write in their own context has made conflict. */
   #spoiledRuns = 0;
-  #latest: CallbackRun | null = null;
-  /** The run of a lean attempt. */
-  #first: CallbackRun | null = null;
+  #latest: OneRun<K, V, T> | null = null;
+  /** The run of the lean attempt. Its callback may end after later runs have begun. */
+  #lean: OneRun<K, V, T> | null = null;
   #sending = noSignal;
-  /** These settle the promise of `result`. */
-  #resolve: (result: T) => void = ignore;
-  #reject: (error: unknown) => void = ignore;
 
   constructor(call: TransactionCall<K, V, T>) {
     this.#call = call;
-    this.#store = call.store();
-    const { transactions } = this.#store;
-    this.#terms = checkedCall(call);
-    this.#isolation = commitProtocols[this.#terms.protocol].isolation;
-    this.#outer = ownScope();
-    this.#inherited = inheritedScope(transactions);
+    this.#terms = checkedTerms(call.callback, call.options);
+    this.#inherited = inheritedScope(call.store.transactions);
   }
 
-  result(): Promise<T> {
-    const result = new Promise<T>((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    const { signal, budget } = this.#terms;
-    if (this.#isLean && this.#store.transactions.runLean?.(this, budget)) return result;
+  start(): Promise<T> {
+    const { transactions, expiryClock } = this.#call.store;
+    const { signal, lease, budget, isolation } = this.#terms;
+    const isPlain = (signal ?? lease ?? this.#inherited ?? this.#call.records) === undefined;
+    const mayBeLean = isPlain && isolation === 'serializable' && !expiryClock?.whenSet();
+    if (mayBeLean && transactions.runLean?.(this, budget)) return this.#outcome.promise;
     const committed = abortable(signal, (sending) => {
       this.#sending = sending;
-      return this.#startWhenSet().catch((error: unknown) => this.#again(error, false));
+      const first = expiryClock?.whenSet()?.then(() => this.#attempt()) ?? this.#attempt();
+      return first.catch((error: unknown) => this.#afterClear(error, false));
     });
     this.#endWith(committed);
-    return result;
-  }
-
-  resolve(result: T): void {
-    try {
-      this.#latest?.writes.committed();
-      this.#resolve(result);
-    } catch (error) {
-      this.#reject(error);
-    }
-    this.#endRun();
-  }
-
-  reject(error: unknown): void {
-    this.#endWith(this.#again(error, false));
-  }
-
-  #endWith(committed: Promise<T>): void {
-    committed.then(
-      (result) => this.resolve(result),
-      (error: unknown) => {
-        this.#endRun();
-        this.#reject(error);
-      },
-    );
-  }
-
-  #startWhenSet(): Promise<T> {
-    return this.#store.expiryClock?.whenSet()?.then(() => this.#start()) ?? this.#start();
-  }
-
-  #start(): Promise<T> {
-    const { budget } = this.#terms;
-    const attemptsMax = budget.attemptsMax - this.#runs;
-    return this.#store.transactions.run(this.general(), { ...budget, attemptsMax });
-  }
-
-  /** Runs the transaction again if a clear has refused its commit; throws any other error. */
-  async #again(error: unknown, wasRetried: boolean): Promise<T> {
-    if (this.#runs >= this.#terms.budget.attemptsMax) throw error;
-    const retried = this.#store.order.retry(error, () => this.#start(), wasRetried);
-    return retried.catch((next: unknown) => this.#again(next, true));
+    return this.#outcome.promise;
   }
 
   general(): TransactionWork<T> {
@@ -202,98 +199,96 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
     };
   }
 
+  call(attempt: Attempt, receiver: OutcomeReceiver<T, void>): void {
+    this.#lean = this.#begin(attempt);
+    void this.#lean.call(receiver);
+  }
+
+  finish(result: T): Promise<T> | T {
+    return must(this.#lean, 'the callback was called').finish(result);
+  }
+
+  thrown(error: unknown): unknown {
+    return must(this.#lean, 'the callback was called').thrown(error);
+  }
+
+  /** A listener that throws fails the call, although it has committed. */
+  resolve(result: T): void {
+    try {
+      this.#latest?.writes.committed();
+      this.#outcome.resolve(result);
+    } catch (error) {
+      this.#outcome.reject(error);
+    }
+    this.#latest?.end();
+  }
+
+  reject(error: unknown): void {
+    this.#endWith(this.#afterClear(error, false));
+  }
+
+  /** Makes attempts in the general form, for the rest of the budget. */
+  #attempt(): Promise<T> {
+    const { budget } = this.#terms;
+    const attemptsMax = budget.attemptsMax - this.#runs;
+    return this.#call.store.transactions.run(this.general(), { ...budget, attemptsMax });
+  }
+
+  /** Runs the transaction again if a clear has refused its commit; throws any other error. */
+  async #afterClear(error: unknown, wasRetried: boolean): Promise<T> {
+    if (this.#runs >= this.#terms.budget.attemptsMax) throw error;
+    const retried = this.#call.store.order.retry(error, () => this.#attempt(), wasRetried);
+    return retried.catch((next: unknown) => this.#afterClear(next, true));
+  }
+
+  #endWith(committed: Promise<T>): void {
+    committed.then(
+      (result) => this.resolve(result),
+      (error: unknown) => {
+        this.#latest?.end();
+        this.#outcome.reject(error);
+      },
+    );
+  }
+
+  /** Throws THEMIS_TRANSACTION_NESTED. */
+  #begin(attempt: Attempt): OneRun<K, V, T> {
+    this.#latest?.end();
+    if (this.#latest !== null && hasSpoiledItself(this.#latest.scope)) this.#spoiledRuns++;
+    if (this.#spoiledRuns === spoiledRunsMax) throw spoiledItself();
+    this.#runs++;
+    this.#latest = new OneRun(this.#call, attempt, this.#terms.isolation, this.#outer);
+    return this.#latest;
+  }
+
+  /** Steps 1 to 3 in the general form. */
   #run(attempt: Attempt): Promise<T> {
     const { signal, lease } = this.#terms;
     try {
       // After an abort the caller has left, and nobody would end this run.
       checkSignal(signal);
-      const run = this.#beginRun(attempt);
-      const begin = () =>
-        this.#callBack<Promise<T> | T>(run, {
-          returned: (result) => this.#finish(run, result),
-          threw: (error) => Promise.reject(this.#excused(error, run.scope)),
+      const run = this.#begin(attempt);
+      const call = () =>
+        run.call<Promise<T> | T>({
+          returned: (result) => run.finish(result),
+          threw: (error) => Promise.reject(run.thrown(error)),
         });
-      return abortable(
-        signal,
-        lease === undefined ? begin : () => run.writes.fenceAll(lease).then(begin),
-      );
+      return abortable(signal, lease ? () => run.writes.fenceAll(lease).then(call) : call);
     } catch (error) {
       return Promise.reject(error);
     }
-  }
-
-  call(attempt: Attempt, receiver: OutcomeReceiver<T, void>): void {
-    this.#first = this.#beginRun(attempt);
-    void this.#callBack(this.#first, receiver);
-  }
-
-  finish(result: T): Promise<T> | T {
-    return this.#finish(must(this.#first, 'the callback was called'), result);
-  }
-
-  /**
-   * Code that awaits a call which the callback has left running, as in `forEach(async …)`, may
-   * write next. That write is refused, so the commit waits for it: it would have half the writes.
-   */
-  #finish(run: CallbackRun, result: T): Promise<T> | T {
-    const finished = run.writes.finish(result);
-    const continued = run.scope.whenContinued();
-    if (continued === null) return finished;
-    const both = finished instanceof Promise ? Promise.all([finished, continued]) : continued;
-    return both.then(() => this.#finish(run, result));
-  }
-
-  thrown(error: unknown): unknown {
-    return this.#excused(error, must(this.#first, 'the callback was called').scope);
-  }
-
-  /** Throws THEMIS_TRANSACTION_NESTED. */
-  #beginRun(attempt: Attempt): CallbackRun {
-    const { transactions, arbitration } = this.#store;
-    this.#endRun();
-    if (this.#latest !== null && hasSpoiledItself(this.#latest.scope)) this.#spoiledRuns++;
-    if (this.#spoiledRuns === spoiledRunsMax) throw spoiledItself();
-    const writes = new CallbackWrites(attempt, this.#call.clock, arbitration);
-    const scope = new CallbackScope(transactions, attempt, writes, this.#outer);
-    this.#runs++;
-    this.#latest = { scope, writes, isolation: this.#isolation };
-    scope.begin();
-    this.#call.records?.begin(scope);
-    return this.#latest;
-  }
-
-  #endRun(): void {
-    this.#latest?.writes.end();
-    this.#latest?.scope.end();
-  }
-
-  #callBack<R>(run: CallbackRun, receiver: OutcomeReceiver<T, R>): Promise<Awaited<R>> {
-    return run.scope.runFor(receiver, this.#call.callback, new Transaction(this.#call.db, run));
-  }
-
-  /** Keeps an error of the callback's own out of the objectives, and returns it. */
-  #excused(error: unknown, scope: CallbackScope): unknown {
-    const isOwn = error instanceof Error && codeOf(error) !== codeOf(scope.failure);
-    if (isOwn) excuse(error);
-    return error;
-  }
-
-  /** Whether the callback may start at once, and `commit` would only send its writes. */
-  get #isLean(): boolean {
-    const { signal, lease } = this.#terms;
-    if ((signal ?? lease ?? this.#inherited ?? this.#call.records) !== undefined) return false;
-    return this.#isolation === 'serializable' && !this.#store.expiryClock?.whenSet();
   }
 
   #commit(attempt: Attempt): Promise<void> {
     const operations = attempt.operations.concat(this.#call.records?.operations() ?? []);
     if (operations.length === 0) return attempt.commit(operations);
     noteInheritedWrite(this.#inherited, operations);
-    if (this.#isolation !== 'serializable') {
+    // Snapshot isolation checks no reads, so the commit writes the fences that it has read.
+    if (this.#terms.isolation !== 'serializable') {
       operations.push(...(this.#latest?.writes.fences ?? []).map(fenceWrite));
     }
     const send = () => sendCommit(this.#sending, () => attempt.commit(operations));
-    return this.#store.order.commit(operations, send);
+    return this.#call.store.order.commit(operations, send);
   }
 }
 
@@ -302,85 +297,4 @@ function spoiledItself(): ThemisError {
     'Work that the callback of a transaction starts keeps writing its keys through the database. ' +
     'Those writes have taken effect, and the transaction wrote nothing. Pass tx to that work.';
   return new ThemisError('THEMIS_TRANSACTION_NESTED', message);
-}
-
-/** Reads an entry by one call, or in a transaction. The callback of another one may call it. */
-export function readEntry<K, V>(
-  { db, clock }: Pick<TransactionCall<K, V, never>, 'db' | 'clock'>,
-  store: PublicStore,
-  key: K,
-  given: EntryOptions,
-): Promise<ValueEntry<V> | undefined> {
-  const { transactions, arbitration } = store;
-  const options = ownOptions(given);
-  const kept = keptKey(db, key, options);
-  const run = (attempt: Attempt) => {
-    const writes = new CallbackWrites(attempt, clock, arbitration);
-    const scope = new CallbackScope(transactions, attempt, writes, null);
-    const tx = new Transaction(db, { scope, writes, isolation: 'serializable' });
-    return tx.getEntry(kept(), options);
-  };
-  const transact = () => runOwnTransaction(transactions, readingWork(run));
-  const level = levelIn(db, options);
-  if (store.getEntry === undefined || level.status !== 'open') return transact();
-  const codec = codecOf(level, options);
-  const stored = ownKey(codec.key(key));
-  return store.getEntry(stored).then((entry) => {
-    if (entry === null) return transact();
-    const value = codec.decodeValue(entry.value, stored) as V | undefined;
-    if (value === undefined) return undefined;
-    return { value, version: entry.version, expiresMs: entry.expiresMs || undefined };
-  });
-}
-
-interface TransactionTerms extends Pick<TransactionOptions, 'signal'> {
-  readonly lease: TransactionOptions['lease'];
-  readonly budget: TransactionBudget;
-  readonly protocol: ProtocolName;
-}
-
-/** The options of a call that has none. They need no copy and no check. */
-export const noOptions: TransactionOptions = Object.freeze({});
-const defaultTerms: TransactionTerms = {
-  budget: defaultBudget,
-  protocol: defaultProtocol,
-  signal: undefined,
-  lease: undefined,
-};
-
-/** Throws THEMIS_CONFIG_INVALID. */
-function checkedCall<K, V, T>({
-  callback,
-  options: given,
-}: TransactionCall<K, V, T>): TransactionTerms {
-  if (typeof callback !== 'function') {
-    throw invalid('The first argument of transaction() is a function that gets the transaction.');
-  }
-  if (given === noOptions) return defaultTerms;
-  const updated: SoleUpdate | undefined = Reflect.get(callback, soleUpdate);
-  const options =
-    updated === undefined
-      ? callOptions.transaction.check(given)
-      : callOptions.update.check(given, isHooked(updated.level));
-  const { timeoutMs = limits.transactionTimeoutMs, signal, lease } = options;
-  const { attemptsMax = limits.transactionAttemptsMax } = options;
-  if (lease !== undefined) checkFence(lease);
-  return { budget: { timeoutMs, attemptsMax }, protocol: checkedProtocol(options), signal, lease };
-}
-
-/** Throws THEMIS_CONFIG_INVALID. */
-function checkedProtocol({
-  protocol = defaultProtocol,
-  isolation,
-}: TransactionOptions): ProtocolName {
-  if (typeof protocol !== 'string' || !Object.hasOwn(commitProtocols, protocol)) {
-    const names = Object.keys(commitProtocols).join(' or ');
-    throw invalid(`protocol is ${String(protocol)}; give ${names}.`);
-  }
-  const given = commitProtocols[protocol].isolation;
-  if (isolation === undefined || isolation === given) return protocol;
-  const message =
-    `isolation is ${String(isolation)}, and the protocol ${protocol} gives ${given}. Two-phase ` +
-    'commit gives serializable transactions, percolator those with snapshot isolation.';
-  throw invalid(message);
 }

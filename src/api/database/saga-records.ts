@@ -24,7 +24,7 @@ import {
   observeWrites,
   type Sublevel,
 } from '../level/index.js';
-import { timedTransaction } from './run-transaction.js';
+import { runTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
 
 const pageRecords = 256;
@@ -58,10 +58,10 @@ export function sagaDatabase<K, V>(
       const opened = await store();
       let records: RecordsOfAttempt;
       let scope: CallbackScope;
-      return timedTransaction(opened, {
+      return runTransaction({
         db: levelOf(db),
         clock,
-        store: () => opened,
+        store: opened,
         callback: (tx: Transaction<K, V>) => {
           const own = scope;
           return work(records, (callback) => own.run(callback, tx));

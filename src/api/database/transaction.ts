@@ -74,7 +74,7 @@ export interface Transactional<View> {
 }
 
 /** A database, or a sublevel of one. */
-type TransactionLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
+export type TransactionLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
 
 export interface WriteEncodings {
   readonly keyEncoding?: string;

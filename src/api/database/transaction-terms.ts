@@ -1,0 +1,57 @@
+/** Checks the arguments of `transaction`. */
+
+import { checkFence } from '../../protocols/leases/index.js';
+import {
+  commitProtocols,
+  defaultBudget,
+  defaultProtocol,
+  type Isolation,
+  type ProtocolName,
+  type TransactionBudget,
+} from '../../protocols/transaction/index.js';
+import { invalid } from '../../runtime/base/index.js';
+import { callOptions, isHooked, noOptions } from '../level/index.js';
+import type { TransactionOptions } from './entry-methods.js';
+import { soleUpdate } from './transaction.js';
+import type { SoleUpdate } from './update-groups.js';
+
+/** The options with their defaults. */
+export interface TransactionTerms {
+  readonly budget: TransactionBudget;
+  readonly protocol: ProtocolName;
+  readonly isolation: Isolation;
+  readonly signal: TransactionOptions['signal'];
+  readonly lease: TransactionOptions['lease'];
+}
+
+const defaultTerms = termsOf({});
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkedTerms(callback: unknown, given: TransactionOptions): TransactionTerms {
+  if (typeof callback !== 'function') {
+    throw invalid('The first argument of transaction() is a function that gets the transaction.');
+  }
+  if (given === noOptions) return defaultTerms;
+  const update: SoleUpdate | undefined = Reflect.get(callback, soleUpdate);
+  if (update === undefined) return termsOf(callOptions.transaction.check(given));
+  return termsOf(callOptions.update.check(given, isHooked(update.level)));
+}
+
+function termsOf(options: TransactionOptions): TransactionTerms {
+  const { timeoutMs = defaultBudget.timeoutMs, attemptsMax = defaultBudget.attemptsMax } = options;
+  const { protocol = defaultProtocol, signal, lease } = options;
+  if (lease !== undefined) checkFence(lease);
+  if (typeof protocol !== 'string' || !Object.hasOwn(commitProtocols, protocol)) {
+    const names = Object.keys(commitProtocols).join(' or ');
+    throw invalid(`protocol is ${String(protocol)}; give ${names}.`);
+  }
+  const { isolation } = commitProtocols[protocol];
+  if (options.isolation !== undefined && options.isolation !== isolation) {
+    throw invalid(
+      `isolation is ${String(options.isolation)}, and the protocol ${protocol} gives ` +
+        `${isolation}. Two-phase commit gives serializable transactions, percolator those with ` +
+        'snapshot isolation.',
+    );
+  }
+  return { budget: { timeoutMs, attemptsMax }, protocol, isolation, signal, lease };
+}
