@@ -2,7 +2,6 @@
  * database: the public classes (Themis, sublevel, transaction, watch) and the ways to open them.
  * Invariants: they use a store through PublicStore only, whichever form it has.
  */
-export { applicationView } from './application-view.js';
 export { attach } from './attach.js';
 export type { Unattached } from './attached-store.js';
 export { type CommitKeyPart, checkBounds } from './commit-parts.js';
@@ -40,7 +39,7 @@ export {
 } from './open-watch.js';
 export { callInOrder, type KeyedWrite, ofOrderedCall, type WritePlan } from './ordered-call.js';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.js';
-export { RemoteThemis } from './remote-themis.js';
+export { applicationView, RemoteThemis } from './remote-themis.js';
 export type { ProgressOptions, RepairOptions } from './repair-methods.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';

@@ -1,6 +1,10 @@
-/** Themis over a connection; it declares the features that are missing there. */
+/** Databases over a store that another process, or another database, has opened. */
+import { openedStore } from '../level/index.js';
+import { opened } from './open.js';
+import { sublevelStore } from './sublevel-store.js';
 import { Themis } from './themis.js';
 
+/** It declares the features that are missing over a connection. */
 export class RemoteThemis<K = string, V = string> extends Themis<K, V> {
   protected static override readonly features = {
     ...Themis.features,
@@ -8,4 +12,14 @@ export class RemoteThemis<K = string, V = string> extends Themis<K, V> {
     createIfMissing: false,
     errorIfExists: false,
   };
+}
+
+/**
+ * For a tool that has the whole store open: the keys of a database with this option `sublevel`.
+ * Closing the view leaves `db` open. The caller has checked the name.
+ */
+export function applicationView(db: Themis, sublevel: string): Promise<Themis> {
+  const view = sublevelStore(db[openedStore](), sublevel);
+  const borrowed = { ...view, drain: async () => undefined, close: async () => undefined };
+  return opened(new RemoteThemis(db.location, {}, async () => borrowed));
 }

@@ -10,6 +10,7 @@
  *
  * An inherited call may be another request's, so it is never refused or delayed.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   joined,
   type KeySpan,
@@ -22,10 +23,16 @@ import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type CallbackScope, inheritedScope, ownScope } from './callback-scopes.js';
 import { quotedKey } from './key-text.js';
-import { noteObservedWrite } from './observed-writes.js';
 import { whenStored } from './stored-reads.js';
 
 type WrittenKeys = readonly { readonly key: Uint8Array }[] | KeyRange;
+
+const writeObserver = new AsyncLocalStorage<() => void>();
+
+/** For the steps of sagas: calls `onWrite` at the start of each write in the context of `call`. */
+export async function observeWrites<T>(onWrite: () => void, call: () => Promise<T>): Promise<T> {
+  return writeObserver.run(onWrite, call);
+}
 
 /** The open scope of this store whose own call is running. */
 export function callerScope(transactions: Transactions): CallbackScope | null {
@@ -39,7 +46,7 @@ export function callerScope(transactions: Transactions): CallbackScope | null {
 export function checkWriteBeside(transactions: Transactions, written: WrittenKeys): void {
   const scope = callerScope(transactions);
   if (scope !== null) refuseWrite(scope, written);
-  noteObservedWrite();
+  writeObserver.getStore()?.();
   noteInheritedWrite(inheritedScope(transactions), written);
 }
 
