@@ -20,6 +20,8 @@ export class RemoteThemis<K = string, V = string> extends Themis<K, V> {
  */
 export function applicationView(db: Themis, sublevel: string): Promise<Themis> {
   const view = sublevelStore(db[openedStore](), sublevel);
-  const borrowed = { ...view, drain: async () => undefined, close: async () => undefined };
+  const keepOpen = async () => undefined;
+  const router = view.router && { ...view.router, drain: keepOpen };
+  const borrowed = { ...view, ...(router && { router }), close: keepOpen };
   return opened(new RemoteThemis(db.location, {}, async () => borrowed));
 }
