@@ -60,8 +60,8 @@ export function checkTargets(
 
 export function sublevelFull(sublevel: string): ThemisError {
   const message =
-    `The disks run short, and the sublevel ${sublevel} holds most of them; nothing was written. ` +
-    'Delete entries there and call compactRange(), or add space.';
+    `The disks run short, and their last room is kept for smaller sublevels than ${sublevel}; ` +
+    'nothing was written. Delete entries and call compactRange(), or add space.';
   return new ThemisError('THEMIS_DISK_FULL', message);
 }
 

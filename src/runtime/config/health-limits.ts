@@ -49,6 +49,12 @@ export const lagEntriesOfUnmeasured = 1_000;
 export const applicationsMax = 100;
 /** The puts of such a sublevel are refused once it holds this many times the room that is left. */
 export const applicationRoomFactor = 8;
+/** Room that does not count as left: the log and its reserves take it at the next few writes. */
+export const applicationMarginBytes = 128 * MiB;
+/** A smaller sublevel is never refused: it takes less than one file of the log. */
+export const applicationBytesMin = 16 * MiB;
+/** Verdicts are frequent enough for a writer of a quarter of this rate. */
+export const applicationBytesPerMs = 1 * MiB;
 /** The pause between two measurements of their space, as a multiple of the last one's duration. */
 export const applicationPauseFactor = 20;
 /** Problems that the sentence of a verdict names; its findings have all. */

@@ -71,7 +71,7 @@ export interface ApplicationReport {
   readonly bytes: number;
   /** Calls of its clients at this node, since the node started. */
   readonly calls: number;
-  /** It holds `applicationRoomFactor` times the room that this disk has left. */
+  /** It holds too much for the room that this disk has left: see `crowds`. */
   readonly isCrowding: boolean;
 }
 

@@ -3,7 +3,17 @@
  * that is left takes no further puts, so the largest is refused first, and small ones last.
  */
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { ApplicationHealth, ClusterReport } from '../contract/index.js';
+
+/** Whether a sublevel of `bytes` crowds a disk on which all keys take `totalBytes`. */
+export function crowds(bytes: number, totalBytes: number, leftBytes: number): boolean {
+  // On a full disk any sublevel exceeds the room, but a small one is not the cause.
+  if (bytes < Math.max(limits.applicationBytesMin, totalBytes / limits.reserveDivisor))
+    return false;
+  const marginBytes = Math.min(bytes, limits.applicationMarginBytes);
+  return leftBytes < marginBytes + bytes / limits.applicationRoomFactor;
+}
 
 export function judgeApplications(cluster: ClusterReport): ApplicationHealth[] {
   const reports = cluster.nodes.flatMap(({ report }) => report?.applications ?? []);
@@ -21,10 +31,10 @@ export function judgeApplications(cluster: ClusterReport): ApplicationHealth[] {
   ).sort((a, b) => b.bytes - a.bytes);
 }
 
+/** Names only the largest: the refusals of smaller sublevels follow from it. */
 export function applicationFindings(applications: readonly ApplicationHealth[]): string[] {
-  return applications.flatMap(({ sublevel, isRefused }) => {
-    if (!isRefused) return [];
-    const advice = 'Delete entries there, or add space.';
-    return `The disks run short, so puts into the sublevel ${sublevel} are refused. ${advice}`;
-  });
+  const sublevel = applications.find(({ isRefused }) => isRefused)?.sublevel;
+  if (sublevel === undefined) return [];
+  const advice = 'Delete entries there, or add space.';
+  return [`The disks run short, so puts into the sublevel ${sublevel} are refused. ${advice}`];
 }

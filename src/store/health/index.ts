@@ -3,6 +3,7 @@
  * Invariants: no I/O and no clock; the verdict is a pure function of reports.
  */
 
+export { crowds } from './application-health.js';
 export { caveatsOf, inMemoryOnly } from './caveats.js';
 export { differenceText } from './difference-text.js';
 export { durabilityOf } from './durability.js';

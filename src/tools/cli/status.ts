@@ -12,7 +12,7 @@ import type {
   StoreContents,
   StoreStatus,
 } from '../../store/contract/index.js';
-import { activityPairs, headline } from './cluster/text.js';
+import { activityPairs, applicationTable, headline } from './cluster/text.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { exitCodes } from './common/exit-codes.js';
 import { queryStore } from './common/with-store.js';
@@ -105,7 +105,9 @@ function statusText(context: CommandContext, report: StatusReport): string {
   pairs.push(...caveats.map((caveat): Pair => ['caveat', caveat]));
   if (groups !== undefined) {
     if (shards.length > 0) pairs.push(['large values', shardText(sumOfReports(shards))]);
-    return `${renderPairs(pairs, columns)}\n${groupTable(groups)}`;
+    return [renderPairs(pairs, columns), groupTable(groups), ...applicationTable(health)].join(
+      '\n',
+    );
   }
   const rules = Object.entries(status.redundancyByPrefix).map((rule) => rule.join(' '));
   pairs.push(

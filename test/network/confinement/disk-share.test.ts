@@ -5,9 +5,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { ShardingServiceDefinition as sharding } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
+import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import { eventually } from '../../deploy/eventually.js';
-import { TwoApplications } from './two-applications.js';
+import { runCli } from '../../tools/cli/spawn-cli.js';
+import { identities, TwoApplications } from './two-applications.js';
 
 const cluster = new TwoApplications();
 const full = 'THEMIS_DISK_FULL';
@@ -26,7 +27,7 @@ test('the largest sublevel takes no puts while a majority is short, and others g
   const blogRoot = await cluster.connect('blog');
   const blog = blogRoot.sublevel<string, Buffer>('blog', { valueEncoding: 'buffer' });
   const shop = (await cluster.connect('shop')).sublevel('shop');
-  const [small, large] = [Buffer.from('value'), randomBytes(2 * MiB)];
+  const [small, large] = [Buffer.from('value'), randomBytes(17 * MiB)];
   await Promise.all([blog.put('large', large), blog.put('small', small), shop.put('a', '1')]);
   const refusedAtAll = (wanted: boolean) =>
     eventually(async () => {
@@ -36,13 +37,20 @@ test('the largest sublevel takes no puts while a majority is short, and others g
           [first?.sublevel, first?.isRefused, second?.isRefused],
           ['blog', wanted, false],
         );
-        assert.ok(first !== undefined && first.bytes >= 6 * MiB && first.bytes < 7 * MiB);
+        assert.ok(first !== undefined && first.bytes >= 51 * MiB && first.bytes < 52 * MiB);
       }
     });
-  setRoom(0, 128 * KiB);
+  setRoom(0, 16 * MiB);
   await refusedAtAll(false);
-  setRoom(1, 128 * KiB);
+  setRoom(1, 16 * MiB);
   await refusedAtAll(true);
+  for (const node of [0, 1]) setRoom(node, 0);
+  await refusedAtAll(true);
+
+  const endpoints = ['--endpoints', must(cluster.nodes[0], 'it runs').address];
+  const certs = cluster.folderOf('admin', identities.admin);
+  const { out } = await runCli(['status', ...endpoints, '--certs', certs], { cwd: certs });
+  assert.match(out, /^Sublevel +On disks +Calls +Puts\nblog +51.* refused\nshop .* ok$/m);
 
   const keys = [...'abcdef'];
   const grpc = await cluster.channel('blog');
@@ -69,7 +77,7 @@ test('the largest sublevel takes no puts while a majority is short, and others g
     [['blog', true]],
   );
   const metrics = await must(cluster.nodes[0], 'it runs').metrics();
-  assert.match(metrics, /^themis_application_bytes\{sublevel="blog"\} 2\d{6}$/m);
+  assert.match(metrics, /^themis_application_bytes\{sublevel="blog"\} 17\d{6}$/m);
 
   await blog.del('large');
   await eventually(() => blog.put('a', small));

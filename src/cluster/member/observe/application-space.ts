@@ -3,7 +3,9 @@ import type { Applications } from '../../../network/resilience/index.js';
 import { isThemisError, sublevelBounds } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { familyOf, type MetricFamily } from '../../../runtime/telemetry/index.js';
+import { reservedKeysStart } from '../../../storage/state/index.js';
 import type { ApplicationReport, Health } from '../../../store/contract/index.js';
+import { crowds } from '../../../store/health/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import { Duty, type NodeContext } from '../directory/node-context.js';
 
@@ -12,8 +14,10 @@ export class ApplicationSpace {
   readonly #applications: Applications | undefined;
   readonly #duty: Duty;
   readonly #bytes = new Map<string, number>();
-  /** Monotonic time of the next measurement. */
-  #dueMs = 0;
+  /** The bytes of all keys at this node, confined or not. */
+  #totalBytes = 0;
+  /** The last measurement. `dueMs` is the monotonic time of the next. */
+  #last = { dueMs: 0, tookMs: 0, leftBytes: 0 };
 
   constructor(node: NodeContext) {
     this.#node = node;
@@ -25,12 +29,22 @@ export class ApplicationSpace {
   report(): ApplicationReport[] | undefined {
     const { calls: all } = this.#applications ?? {};
     if (all === undefined || all.size === 0) return undefined;
-    const leftBytes = this.#node.engine?.running?.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY;
     return Array.from(all, ([sublevel, calls]) => {
       const bytes = this.#bytes.get(sublevel) ?? 0;
-      const isCrowding = bytes > limits.applicationRoomFactor * leftBytes;
+      const isCrowding = crowds(bytes, this.#totalBytes, this.#leftBytes);
       return { sublevel, bytes, calls, isCrowding };
     });
+  }
+
+  /** The pause between two verdicts. A fast writer must not fill the rest of the disk in it. */
+  get verdictPauseMs(): number {
+    if (!this.#applications?.calls.size) return limits.healthPollMs;
+    const lastsMs = Math.ceil(this.#leftBytes / limits.applicationBytesPerMs);
+    return Math.min(limits.healthPollMs, Math.max(lastsMs, limits.healthPollMs / 5));
+  }
+
+  get #leftBytes(): number {
+    return this.#node.engine?.running?.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY;
   }
 
   families(): MetricFamily[] {
@@ -52,24 +66,36 @@ export class ApplicationSpace {
     if (own === undefined) return;
     for (const { sublevel } of all) own.add(sublevel);
     own.refused = all.flatMap(({ sublevel, isRefused }) => (isRefused ? sublevel : []));
+    if (this.verdictPauseMs < limits.healthPollMs) this.poll();
   }
 
   poll(): void {
     const { readyEngine: engine, environment } = this.#node;
     const sublevels = [...(this.#applications?.calls.keys() ?? [])];
     const beganMs = environment.clock.monotonicMs();
-    if (engine === null || sublevels.length === 0 || beganMs < this.#dueMs) return;
+    const [last, leftBytes] = [this.#last, this.#leftBytes];
+    const hasMoved = Math.abs(leftBytes - last.leftBytes) > last.leftBytes / 8;
+    if (engine === null || sublevels.length === 0 || (beganMs < last.dueMs && !hasMoved)) return;
     this.#duty.run(async () => {
-      for (const sublevel of sublevels) this.#bytes.set(sublevel, await bytesOf(engine, sublevel));
+      this.#totalBytes = await bytesOf(engine, [new Uint8Array(0), reservedKeysStart]);
+      for (const sublevel of sublevels) {
+        const { prefix, end } = sublevelBounds(sublevel);
+        const bounds = [Buffer.from(prefix, 'latin1'), Buffer.from(end, 'latin1')] as const;
+        this.#bytes.set(sublevel, await bytesOf(engine, bounds));
+      }
       const nowMs = environment.clock.monotonicMs();
-      this.#dueMs = nowMs + limits.applicationPauseFactor * (nowMs - beganMs);
+      const tookMs = nowMs - beganMs;
+      // One slow measurement shows a busy host, not a large store.
+      const dueMs = nowMs + limits.applicationPauseFactor * Math.min(tookMs, last.tookMs);
+      this.#last = { dueMs, tookMs, leftBytes };
     });
   }
 }
 
-async function bytesOf(engine: NodeEngine, sublevel: string): Promise<number> {
-  const { prefix, end } = sublevelBounds(sublevel);
-  const bounds = [Buffer.from(prefix, 'latin1'), Buffer.from(end, 'latin1')] as const;
+async function bytesOf(
+  engine: NodeEngine,
+  bounds: readonly [Uint8Array, Uint8Array],
+): Promise<number> {
   let bytes = 0;
   for (const { group, voters } of engine.openGroups()) {
     const space = group === 0 ? undefined : engine.node.hosts[group]?.replica?.store.space;

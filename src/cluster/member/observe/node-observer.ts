@@ -157,7 +157,7 @@ export class NodeObserver {
       if (this.#node.isCalm) return null;
       const isCatchingUp = this.#node.phase === 'ready' && this.catchingUp() !== '';
       const isSpaced = this.#node.phase === 'ready' && this.#roundsOfCollection > 1;
-      if (!isCatchingUp) return isSpaced ? null : limits.healthPollMs;
+      if (!isCatchingUp) return isSpaced ? null : this.#applications.verdictPauseMs;
       const shardsMs = (this.#node.record.current?.groups ?? 0) * limits.healthPollShardMs;
       return Math.min(limits.healthPollMs, Math.max(limits.healthPollStartMs, shardsMs));
     });

@@ -29,7 +29,7 @@ export function activityPairs({ activities }: Health): Pair[] {
   return activities.map(({ kind, sentence }) => [kind, sentence]);
 }
 
-function applicationTable({ applications = [] }: Health): string[] {
+export function applicationTable({ applications = [] }: Health): string[] {
   const rows = applications.map(({ sublevel, bytes, calls, isRefused }) => {
     return [sublevel, bytesText(bytes), countText(calls), isRefused ? 'refused' : 'ok'];
   });
