@@ -12,7 +12,7 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { invalid, isBytes, latin1, utf8Bytes } from '../../runtime/base/index.js';
+import { bufferOf, invalid, isBytes, latin1, utf8Bytes } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.js';
@@ -177,13 +177,14 @@ class RecordsOfAttempt implements SagaRecords {
 async function* listed(
   opened: () => Promise<ListedStore>,
   start: Buffer,
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<[string, Uint8Array]> {
   const store = await opened();
   const end = Buffer.from(start);
   end[end.length - 1] = (end.at(-1) ?? 0) + 1;
   for await (const entries of pagesOf(store.iterate({ gte: start, lt: end }), pageRecords)) {
-    for (const [, value] of entries) {
-      yield isBytes(value) ? value : await store.whole(value);
+    for (const [key, value] of entries) {
+      const rest = bufferOf(key).toString('utf8', start.length);
+      yield [rest, isBytes(value) ? value : await store.whole(value)];
     }
   }
 }

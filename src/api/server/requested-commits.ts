@@ -17,7 +17,7 @@ import {
 import { type CommitKeyPart, CommitPlan, checkBounds } from '../database/index.js';
 import { checkAmount, Increments } from '../level/index.js';
 import { checkIdempotencyKey, recordKeyOf, reusedKey } from './idempotent-write.js';
-import { checkCount, checkedKey } from './requested-writes.js';
+import { checkCount, checkedKey, checkWrite } from './requested-writes.js';
 
 export interface RequestedCommit {
   readonly operations: readonly RequestedOperation[];
@@ -95,6 +95,7 @@ function partOf({ operation }: RequestedOperation): CommitKeyPart {
   // 0 means no expiry.
   const ttlMs = given.ttlMs || undefined;
   checkKey(key);
+  if ($case === 'put' || $case === 'increment') checkWrite(key, value);
   checkAmount(by);
   checkBounds({ min, max }, min, max);
   checkTtl(ttlMs);

@@ -1,6 +1,7 @@
 /** Converts the keys and writes of gRPC clients to the store's types. */
 
 import type { RequestedWrite } from '../../network/rpc/index.js';
+import { checkClientTargets } from '../../network/session/index.js';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { malformed } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
@@ -18,9 +19,15 @@ export function writesOf(
     if ($case === 'delete') return { type: 'del', key: checkedKey(value) };
     // 0 means no expiry.
     const { key, value: bytes, ttlMs } = value;
-    return { type: 'put', key: checkedKey(key), value: bytes, ttlMs: ttlMs || undefined };
+    checkWrite(key, bytes);
+    return { type: 'put', key, value: bytes, ttlMs: ttlMs || undefined };
   });
   return checkedWrite(encoded, clock).operations;
+}
+
+/** Checks the records in a sublevel's reserved keys, as for a session. Increments have no value. */
+export function checkWrite(key: Uint8Array, value?: Uint8Array): void {
+  checkClientTargets([{ kind: 'key', key: checkedKey(key), ...(value && { value }) }]);
 }
 
 export function checkedKey(key: Uint8Array): Uint8Array {

@@ -97,6 +97,14 @@ const clientRecords: readonly ReservedRecord[] = [
   { name: /^write-history\/[\w-]+\/branch$/, isValid: isJsonOf(isBranch), isPermanent: true },
 ];
 
+/** The key after `reservedKeysStart`. A database in a sublevel keeps its sagas below its prefix. */
+function reservedName(key: Uint8Array): string | undefined {
+  if (isReserved(key)) return latin1(key.subarray(reservedKeysStart.length));
+  return key.includes(0xff) ? sagaOfSublevel.exec(latin1(key))?.[1] : undefined;
+}
+
+const sagaOfSublevel = /^(?:![^!]+!)+\xff{16}(saga\/.*)/s;
+
 function isReceipt(key: Uint8Array): boolean {
   const [name = ''] = transactionOf(key).split('/');
   return compareBytes(key, receiptKey(name)) === 0;
@@ -123,8 +131,9 @@ export function checkClientTargets(targets: readonly CallTarget[]): void {
     throw refusal('A client may not clear the keys that Themis reserves');
   }
   const writes = targets.flatMap((one) => {
-    if (one.kind !== 'key' || one.use === 'read' || !isReserved(one.key)) return [];
-    return { ...one, name: latin1(one.key.subarray(reservedKeysStart.length)) };
+    if (one.kind !== 'key' || one.use === 'read') return [];
+    const name = reservedName(one.key);
+    return name === undefined ? [] : { ...one, name };
   });
   const arePut = new Map<RegExp, boolean>();
   const isPut = (form: RegExp) => writes.some(({ name, value }) => value && form.test(name));
@@ -138,7 +147,7 @@ export function checkClientTargets(targets: readonly CallTarget[]): void {
       const isAlone = row.beside !== undefined && !arePut.getOrInsertComputed(row.beside, isPut);
       if (value !== undefined && row.isValid(value) && !isAlone) continue;
     }
-    const shown = printableText(key.subarray(reservedKeysStart.length, 64));
+    const shown = printableText(key.subarray(key.length - name.length).subarray(0, 48));
     throw refusal(`A client may not make this write to the reserved key "${shown}"`);
   }
 }

@@ -20,6 +20,7 @@ export type { CallTarget } from './calls/arguments.js';
 export { methods, type SessionMethod } from './calls/table.js';
 export { notRelayed } from './checked-port.js';
 export type { ClientLeases } from './client-leases.js';
+export { checkClientTargets } from './client-writes.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
 export { confinedError } from './confined-answers.js';
 export { ConfinedOwners } from './confined-owners.js';

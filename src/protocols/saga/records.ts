@@ -1,14 +1,29 @@
 /** Reads and writes the record of a saga within a transaction. */
+import { invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { isCalled } from './protocol.js';
 import type { SagaRecords } from './saga-database.js';
-import { decodeRecord, encodeRecord, endedKey, openKey, type SagaRecord } from './saga-record.js';
+import {
+  decodeRecord,
+  encodeRecord,
+  endedKey,
+  isSagaRecord,
+  openKey,
+  type SagaRecord,
+  unreadableText,
+} from './saga-record.js';
+
+function decoded(id: string, bytes: Uint8Array | undefined): SagaRecord | null {
+  if (bytes === undefined) return null;
+  if (isSagaRecord(bytes)) return decodeRecord(bytes);
+  throw invalid(`Saga ${id} cannot be read: ${unreadableText}.`);
+}
 
 /** Null if the saga does not exist or has ended. */
 export async function readOpen(records: SagaRecords, id: string): Promise<SagaRecord | null> {
   const bytes = await records.get(openKey(id));
-  return bytes === undefined ? null : decodeRecord(bytes);
+  return decoded(id, bytes);
 }
 
 /** The record of an open or recently ended saga. */
@@ -16,7 +31,7 @@ export async function readAny(records: SagaRecords, id: string): Promise<SagaRec
   const open = await readOpen(records, id);
   if (open !== null) return open;
   const bytes = await records.get(endedKey(id));
-  return bytes === undefined ? null : decodeRecord(bytes);
+  return decoded(id, bytes);
 }
 
 /** Stores the record. When the saga has ended, the record moves to another key and gets a TTL. */

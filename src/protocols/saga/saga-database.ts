@@ -21,6 +21,6 @@ export interface SagaDatabase<Tx> {
   ): Promise<T>;
   /** Runs a step's function, and calls `onWrite` when it begins a write or a transaction. */
   observeWrites?<T>(onWrite: () => void, call: () => Promise<T>): Promise<T>;
-  /** Records whose keys have this prefix, in key order. */
-  list(prefix: string): AsyncIterable<Uint8Array>;
+  /** Records whose keys have this prefix, in key order, each after the rest of its key. */
+  list(prefix: string): AsyncIterable<readonly [rest: string, record: Uint8Array]>;
 }

@@ -117,6 +117,8 @@ export const isSagaRecord = isJsonOf(
   }),
 );
 
+export const unreadableText = 'its record is not that of a saga; delete it with db.sagas.delete';
+
 export function decodeRecord(bytes: Uint8Array): SagaRecord {
   const record: SagaRecord | null = JSON.parse(bufferOf(bytes).toString());
   return must(record, 'the record of a saga');

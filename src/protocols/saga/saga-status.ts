@@ -11,6 +11,7 @@ import {
   openPrefix,
   type SagaRecord,
   type SagaState,
+  unreadableText,
 } from './saga-record.js';
 import { RestoredError } from './step-failure.js';
 
@@ -34,11 +35,13 @@ export interface SagaStatus {
   readonly begunMs: number;
 }
 
-/** In a sublevel, records are user data to the nodes. Junk there must not hide other sagas. */
-const unreadable: SagaRecord = {
-  ...newRecord({ id: '?', name: '?', input: null, steps: [], runner: noRunner, begunMs: 0 }),
-  state: { kind: 'parked', direction: 'running', step: 0, error: 'its record is not a saga' },
-};
+/** Stands for junk under the key of a saga, which must not hide the other sagas. */
+function unreadable(id: string): SagaRecord {
+  return {
+    ...newRecord({ id, name: '?', input: null, steps: [], runner: noRunner, begunMs: 0 }),
+    state: { kind: 'parked', direction: 'running', step: 0, error: unreadableText },
+  };
+}
 
 /** The unfinished sagas, up to `limit`. */
 export async function openSagas(
@@ -46,8 +49,8 @@ export async function openSagas(
   limit = Number.POSITIVE_INFINITY,
 ): Promise<SagaStatus[]> {
   const found: SagaStatus[] = [];
-  for await (const bytes of database.list(openPrefix)) {
-    const record = isSagaRecord(bytes) ? decodeRecord(bytes) : unreadable;
+  for await (const [rest, bytes] of database.list(openPrefix)) {
+    const record = isSagaRecord(bytes) ? decodeRecord(bytes) : unreadable(rest.slice(1, -1));
     if (found.push(statusOf(record)) >= limit) break;
   }
   return found;

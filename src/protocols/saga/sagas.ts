@@ -27,9 +27,11 @@ import type { SagaDatabase, SagaRecords } from './saga-database.js';
 import {
   decodeRecord,
   endedKey,
+  isSagaRecord,
   jsonOf,
   newRecord,
   noRunner,
+  openKey,
   openPrefix,
   type SagaRecord,
 } from './saga-record.js';
@@ -162,11 +164,15 @@ export class Sagas<Tx> {
     return statusOf(record);
   }
 
-  /** Deletes the record of a saga that has ended, and so frees its id. */
+  /** Deletes the record of a saga that has ended or cannot be read, and so frees its id. */
   async delete(id: string): Promise<undefined> {
     checkName('The id of a saga', id);
     await this.#deps.database.update(async (records) => {
-      if (await readOpen(records, id)) throw invalid(`Saga ${id} has not ended; let it end first.`);
+      const open = await records.get(openKey(id));
+      if (open !== undefined) {
+        if (isSagaRecord(open)) throw invalid(`Saga ${id} has not ended; let it end first.`);
+        records.del(openKey(id));
+      }
       records.del(endedKey(id));
     });
   }
@@ -285,8 +291,9 @@ export class Sagas<Tx> {
 
   async #scanOnce(): Promise<void> {
     const seen = new Map<string, SeenSaga>();
-    for await (const bytes of this.#deps.database.list(openPrefix)) {
+    for await (const [, bytes] of this.#deps.database.list(openPrefix)) {
       if (this.#closing.isClosed || this.#refusal !== null) return;
+      if (!isSagaRecord(bytes)) continue;
       const record = decodeRecord(bytes);
       const { id, name, state } = record;
       const isHere = this.#running.has(id) || this.#beginning.has(id);

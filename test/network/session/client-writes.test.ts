@@ -7,7 +7,6 @@ import { operationTargets } from '../../../src/network/session/calls/arguments.j
 import { checkClientTargets } from '../../../src/network/session/client-writes.js';
 import { fenceKeyOf, fenceWrite, recordKeyOf } from '../../../src/protocols/leases/index.js';
 import { LeaseQueue } from '../../../src/protocols/leases/lease-queue.js';
-import { openSagas } from '../../../src/protocols/saga/index.js';
 import { decodeRecord, newRecord } from '../../../src/protocols/saga/saga-record.js';
 import { statusOf } from '../../../src/protocols/saga/saga-status.js';
 import { receiptKey } from '../../../src/protocols/transaction/index.js';
@@ -60,6 +59,11 @@ const stores = [{ id: 'ab', position: [0, 17], runs: [null, 'AAAA'] }];
 const kinds: Record<string, Kind> = {
   'an open saga': { key: reserved('saga/open/{a}'), value: json(saga), read: readSaga },
   'an ended saga': { key: reserved('saga/ended/{a}'), value: json(saga), read: readSaga },
+  'a saga of a sublevel': {
+    key: Buffer.concat([Buffer.from('!a!!b!'), reserved('saga/open/{a}')]),
+    value: json(saga),
+    read: readSaga,
+  },
   'the fence of a lease': {
     key: fenceKeyOf('a'),
     value: fenceWrite({ name: 'a', token: 7 }).value,
@@ -192,14 +196,6 @@ test('no other reserved key is written or deleted, whatever its value', () => {
       assert.not(isAccepted(put(key, value), restore, restoreFence), latin1(key));
     }
   }
-});
-
-test('junk among the sagas of a sublevel hides no other saga', async () => {
-  const list = async function* () {
-    yield* [Buffer.of(1), json({}), json(saga)];
-  };
-  const listed = (await openSagas({ list })).map(({ id, state }) => `${id} ${state}`);
-  assert.equal(listed, ['? parked', '? parked', 'a running']);
 });
 
 test.run();

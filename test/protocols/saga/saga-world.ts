@@ -124,7 +124,7 @@ export class MortalDatabase implements SagaDatabase<Tx> {
     return this.#write(() => this.#database.transaction(work));
   }
 
-  list(prefix: string): AsyncIterable<Uint8Array> {
+  list(prefix: string) {
     return this.#database.list(prefix);
   }
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { SagaDatabase, SagaDefinition, SagaStep } from '../../../src/protocols/saga/index.js';
-import { endedKey, newRecord } from '../../../src/protocols/saga/saga-record.js';
+import { endedKey, newRecord, openKey } from '../../../src/protocols/saga/saga-record.js';
 import { errorOf } from '../../../src/protocols/saga/saga-status.js';
 import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -284,7 +284,7 @@ test('a saga is taken over when its time is up, however the reads of the polls v
   sagas.register('order', one({ run: () => new Promise(() => undefined), timeoutMs: 1_000_000 }));
   void sagas.run('order', 1, 's');
   while ((await until(sagas.list())).length === 0);
-  const records: Uint8Array[] = [];
+  const records: (readonly [string, Uint8Array])[] = [];
   const read = async () => {
     for await (const bytes of database.list('open/')) records.push(bytes);
   };
@@ -355,7 +355,7 @@ function recordsInMemory(): SagaDatabase<Tx> {
     update: (work) => work(records),
     transaction: () => Promise.reject(new Error('no keys here')),
     async *list() {
-      yield* all.values();
+      yield* all.entries();
     },
   };
 }
@@ -380,6 +380,28 @@ test('sagas that begin at once are counted, too', async () => {
   sagas.register('order', one({}));
   for (let i = 0; i < limits.sagasAtOnce; i++) void sagas.run('order', 1, `${i}`);
   assert.match(await failureOf(sagas.run('order', 1, 'more')), /^THEMIS_OVERLOADED/);
+});
+
+test('junk under the key of a saga is named, hides no other saga, and can be deleted', async () => {
+  const world = new SagaWorld();
+  const { database, sagas, until } = await world.begin();
+  const junk = database.update(async (records) => {
+    records.put(openKey('a'), Buffer.from('junk'));
+    records.put(endedKey('b'), Buffer.from('{}'));
+  });
+  await until(junk);
+  sagas.register('order', one({ run: () => 1 }));
+  sagas.register('slow', one({ run: () => new Promise(() => undefined) }));
+  void sagas.run('slow', 1, 'c');
+  await until(sagas.run('order', 1, 'd'));
+  const listed = (await until(sagas.list())).map(({ id, state }) => `${id} ${state}`);
+  assert.equal(listed, ['a parked', 'c running']);
+  for (const id of ['a', 'b']) {
+    const failure = await until(failureOf(sagas.run('order', 1, id)));
+    assert.match(failure, `Saga ${id} cannot be read`);
+    await until(sagas.delete(id));
+    await until(sagas.run('order', 1, id));
+  }
 });
 
 test('a finished saga keeps its input and results for seven days, also after a clear', async () => {

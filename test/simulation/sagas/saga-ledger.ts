@@ -47,9 +47,9 @@ export function ledgerDatabase(store: ClusterStore): SagaDatabase<LedgerTx> {
       const gte = Buffer.from(recordPrefix + prefix);
       const cursor = store.iterate({ gte, lt: Buffer.concat([gte, Buffer.of(0xff)]) });
       try {
-        for (const [, value] of await cursor.nextv(1_000)) {
+        for (const [key, value] of await cursor.nextv(1_000)) {
           assert(value instanceof Uint8Array, 'a record is a small value');
-          yield value;
+          yield [Buffer.from(key).toString('utf8', gte.length), value];
         }
       } finally {
         await cursor.close();
