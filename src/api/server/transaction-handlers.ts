@@ -18,12 +18,12 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
       checkCount('keys', keys.length);
       keys.forEach(checkedKey);
       const run = async (attempt: Attempt) => {
-        const values = await attempt.getMany(keys);
+        const values = await attempt.getMany(keys, false, true);
         const versions = await Promise.all(keys.map((key) => attempt.versionOf(key)));
         return versions.map((version, at) => ({ value: values[at], version }));
       };
       const read = () => store().transactions.run(readingWork(run), defaultBudget);
-      const values = await call.readAnswer(read);
+      const values = await call.readAnswer(read, keys.length);
       const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
       if (bytes <= limits.valueBytesMax) return { values };
       const message = `The values have ${bytes} bytes; one answer takes ${limits.valueBytesMax}.`;

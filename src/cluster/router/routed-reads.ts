@@ -1,7 +1,7 @@
 /** Reads keys of any shards at one point in time, unless the caller has asked for near replicas. */
 
 import type { Transactions } from '../../protocols/transaction/index.js';
-import { isThemisError } from '../../runtime/base/index.js';
+import { isThemisError, readInHalves } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
@@ -145,24 +145,18 @@ export class RoutedReads {
     return read.then(({ values }) => values);
   }
 
-  async #readCut(cut: Cut, keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
-    try {
-      return await cut.getMany(keys, keysOnly);
-    } catch (error) {
-      if (!isThemisError(error, 'THEMIS_VALUE_TOO_LARGE')) throw error;
-    }
-    const values: Values = [];
-    for (const key of keys) {
+  #readCut(cut: Cut, keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
+    const readLong = async (key: Uint8Array) => {
       const cursor = cut.iterate({ gte: key, lte: key });
       try {
         const [, value] = (await cursor.nextv(1))[0] ?? [];
-        values.push(
-          value instanceof BlobReference ? await valueOfKey(key, this.#deps.whole(value)) : value,
-        );
+        return value instanceof BlobReference
+          ? await valueOfKey(key, this.#deps.whole(value))
+          : value;
       } finally {
         await cursor.close();
       }
-    }
-    return values;
+    };
+    return readInHalves(keys, (part) => cut.getMany(part, keysOnly), readLong);
   }
 }

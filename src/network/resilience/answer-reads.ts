@@ -3,6 +3,9 @@
  * so a read reserves as much as the last answer took, and `answerGuessBytes` at least. An answer
  * that is longer, and finds no room for the rest, is dropped and read again in its turn. A read
  * that waits long, as for a lock or a leader, returns its memory, so that other reads go on.
+ *
+ * A read that gathers several keys from the leaders has no bound there. It reserves for each key,
+ * at first for the longest value, and keeps a large reservation however long it takes.
  */
 import { SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -12,6 +15,8 @@ import type { ShareHolding } from './shared-resources.js';
 type Reserved = ShareHolding | Promise<ShareHolding>;
 
 export interface AnswerRead<T> {
+  /** The number of keys, if it gathers several. */
+  readonly keys?: number | undefined;
   /** May run twice. */
   read(): Promise<T>;
   bytesOf(answer: T): number;
@@ -28,6 +33,8 @@ export class AnswerReads {
   readonly #queue = new SerialQueue();
   #waiting = 0;
   #guessBytes: number = limits.answerGuessBytes;
+  /** The bytes for each key in the last answer that was gathered. */
+  #keyBytes: number = limits.clusterInlineBytesMax;
 
   /** The memory of running reads. A timer runs while `#isTimed`. */
   readonly #running = new Set<ShareHolding>();
@@ -38,10 +45,10 @@ export class AnswerReads {
     this.#wait = wait;
   }
 
-  /** Without `bytes`, it takes the guess at the call's turn. Throws THEMIS_OVERLOADED. */
-  reserve(bytes?: number): Reserved {
+  /** It calls `bytes` at the call's turn. Throws THEMIS_OVERLOADED. */
+  reserve(bytes: () => number): Reserved {
     const isFirst = this.#waiting === 0 && this.pause === null;
-    const first = isFirst ? this.#wait(bytes ?? this.#guessBytes) : null;
+    const first = isFirst ? this.#wait(bytes()) : null;
     if (first !== null && !(first instanceof Promise)) return first;
     if (this.#waiting >= limits.rpcCallsMax) {
       const message = `${this.#waiting} reads of this connection wait for memory; retry later.`;
@@ -51,19 +58,26 @@ export class AnswerReads {
     this.#waiting++;
     const next = async () => {
       if (first === null) await this.pause;
-      return first ?? this.#wait(bytes ?? this.#guessBytes);
+      return first ?? this.#wait(bytes());
     };
     return this.#queue.take(next).finally(() => this.#waiting--);
   }
 
   run<T>(call: AnswerRead<T>): Promise<T> {
-    const reserved = this.reserve();
+    const reserved = this.reserve(() => this.#guessFor(call.keys));
     if (reserved instanceof Promise) return reserved.then((memory) => this.#read(call, memory));
     return this.#read(call, reserved);
   }
 
+  #guessFor(keys: number | undefined): number {
+    if (keys === undefined) return this.#guessBytes;
+    const bytes = Math.min(keys * this.#keyBytes, limits.valueBytesMax);
+    return Math.max(limits.gatheredCopies * bytes, limits.answerGuessBytes);
+  }
+
   #read<T>(call: AnswerRead<T>, memory: ShareHolding, least = 0): Promise<T> {
-    this.#running.add(memory);
+    const isKept = call.keys !== undefined && memory.amount > limits.valueBytesMax;
+    if (!isKept) this.#running.add(memory);
     this.#releaseLater();
     const failed = (error: unknown): never => {
       this.#running.delete(memory);
@@ -73,11 +87,12 @@ export class AnswerReads {
     const made = (answer: T): T | Promise<T> => {
       this.#running.delete(memory);
       const bytes = call.bytesOf(answer);
-      this.#guessBytes = Math.max(bytes, limits.answerGuessBytes);
+      if (call.keys === undefined) this.#guessBytes = Math.max(bytes, limits.answerGuessBytes);
+      else this.#keyBytes = Math.ceil(bytes / call.keys);
       let room: Reserved = memory;
       if (bytes > Math.max(memory.amount, least, limits.answerGuessBytes)) {
         memory.release();
-        room = this.reserve(bytes);
+        room = this.reserve(() => bytes);
       }
       if (room instanceof Promise) return this.#readAgain(call, room, bytes);
       call.made(answer, room);

@@ -81,6 +81,7 @@ export abstract class AttemptShell implements Attempt {
   protected abstract readMany(
     keys: readonly Uint8Array[],
     keysOnly?: boolean,
+    isBounded?: boolean,
   ): Promise<(Buffer | undefined)[]>;
   protected abstract readVersion(key: Uint8Array): Promise<number>;
   abstract iterate(range: KeyRange): StoreCursor;
@@ -104,8 +105,12 @@ export abstract class AttemptShell implements Attempt {
     return value;
   }
 
-  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
-    return this.#noted(keys, this.readMany(keys, keysOnly));
+  getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+    isBounded?: boolean,
+  ): Promise<(Buffer | undefined)[]> {
+    return this.#noted(keys, this.readMany(keys, keysOnly, isBounded));
   }
 
   versionOf(key: Uint8Array): Promise<number> {

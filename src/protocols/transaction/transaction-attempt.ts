@@ -13,6 +13,7 @@ import {
   isThemisError,
   type KeyRange,
   must,
+  readInHalves,
   type ThemisError,
 } from '../../runtime/base/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
@@ -115,7 +116,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const byShard = Map.groupBy(missing, (at) => this.#shards.shardOf(keys[at] as Uint8Array));
     const reads = Array.from(byShard, async ([shard, indexes]) => {
       const wanted = indexes.map((at) => names[at] as string);
-      const stored = await this.#stored(shard, wanted, keysOnly);
+      const stored = await readInHalves(wanted, (part) => this.#stored(shard, part, keysOnly));
       for (const [i, at] of indexes.entries()) values[at] = stored[i];
     });
     await Promise.all(reads);

@@ -15,8 +15,15 @@ export interface Attempt {
   /** The last operation on each written key. */
   readonly operations: TransactionOperation[];
   get(key: Uint8Array): Promise<Buffer | undefined>;
-  /** With `keysOnly`, a value may be `omittedValue`. */
-  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]>;
+  /**
+   * With `keysOnly`, a value may be `omittedValue`. With `isBounded`, a read at another node throws
+   * THEMIS_VALUE_TOO_LARGE instead of fetching a shard's values in several answers.
+   */
+  getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+    isBounded?: boolean,
+  ): Promise<(Buffer | undefined)[]>;
   /** Local attempts only: the value if it is in memory, else `far`, which means "use `get`". */
   getNear?(key: Uint8Array, bytes?: 'stable'): Buffer | undefined | typeof far;
   /** Version of the stored value, 0 for none; this transaction's own writes have none yet. */

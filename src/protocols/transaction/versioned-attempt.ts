@@ -28,6 +28,7 @@ import {
   isThemisError,
   type KeyRange,
   must,
+  readInHalves,
   SerialQueue,
   ThemisError,
 } from '../../runtime/base/index.js';
@@ -53,6 +54,8 @@ import type { TransactionOperation } from './write-set.js';
 
 /** A read, with one call to each shard in `keys`. */
 interface ShardsRead {
+  /** See Attempt.getMany. */
+  readonly isBounded?: boolean;
   readonly keys: ReadonlyMap<number, readonly Uint8Array[]>;
   readonly span?: KeySpan;
   readonly withVersions?: boolean;
@@ -117,6 +120,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
   protected async readMany(
     keys: readonly Uint8Array[],
     keysOnly = false,
+    isBounded = false,
   ): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
@@ -125,7 +129,7 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
       return own[at] === undefined && !this.#isCached(name, keysOnly);
     });
     if (missing.length > 0) {
-      await this.#fetch({ keys: this.#byShard(missing.map(keyOf)), keysOnly });
+      await this.#fetch({ keys: this.#byShard(missing.map(keyOf)), keysOnly, isBounded });
     } else if (!this.#isSerializable) {
       // Another read may have cached the values, and still wait for their validation.
       await this.#fetches.take(async () => this.checkOpen());
@@ -300,7 +304,11 @@ class VersionedAttempt extends AttemptShell implements RunningAttempt {
   }
 
   async #readShards(wanted: ShardsRead): Promise<void> {
-    const reads = Array.from(wanted.keys, ([shard, keys]) => this.#readShard(shard, keys, wanted));
+    const reads = Array.from(wanted.keys, ([shard, keys]) => {
+      const read = (part: readonly Uint8Array[]) => this.#readShard(shard, part, wanted);
+      if (keys.length < 2 || wanted.isBounded === true) return read(keys);
+      return readInHalves(keys, (part) => read(part).then(() => []));
+    });
     try {
       await Promise.all(reads);
       // A value that has expired by then must not be seen beside the writes or expiries after it.

@@ -55,16 +55,27 @@ export class ByteQueue {
   readonly #starts = new SerialQueue();
   readonly #ended = new Waiters();
   #bytes = 0;
+  #waiting = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
+  /** Whether `take` would start a task synchronously. */
+  hasRoom(bytes: number): boolean {
+    return this.#waiting === 0 && this.#bytes + bytes <= this.#bytesMax;
+  }
+
   async take<T>(bytes: number, work: () => Promise<T>): Promise<T> {
-    await this.#starts.take(async () => {
-      while (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) await this.#ended.wait();
-      this.#bytes += bytes;
-    });
+    if (this.hasRoom(bytes)) this.#bytes += bytes;
+    else {
+      this.#waiting++;
+      await this.#starts.take(async () => {
+        while (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) await this.#ended.wait();
+        this.#bytes += bytes;
+        this.#waiting--;
+      });
+    }
     try {
       return await work();
     } finally {

@@ -100,6 +100,10 @@ export const rpcStalledMs = 1_000;
 export const rpcStalledBytesMin = 64 * KiB;
 /** Least memory that a read reserves: an eighth of the longest value in the log of a cluster. */
 export const answerGuessBytes = 128 * KiB;
+/** Copies of the values that a node holds while it gathers them from the shards' leaders. */
+export const gatheredCopies = 4;
+/** Memory for the reads of several keys that a node's replicas have at their tables. */
+export const manyReadsBytesMax = shareOfMemory(1 / 16, { least: 64 * MiB, most: 128 * MiB });
 /** Memory for the answers that a node makes and sends. */
 export const rpcAnswerBytesMax = shareOfMemory(1 / 32, { least: 32 * MiB, most: 512 * MiB });
 /** Unread answers of the stalled sessions and gRPC calls of a node. */

@@ -248,6 +248,8 @@ export const stateFetchBytesMax = 256 * KiB;
 export const mergedPageBytes = MiB;
 /** Keys that one call reads at a node. More would delay its heartbeats. */
 export const readKeysMax = 4_096;
+/** Keys of one such call that a replica reads from its tables at once. */
+export const readPartKeys = 32;
 /** Gets of one tick that share a thread hop; more are spread over several threads. */
 export const readBatchKeysMax = 256;
 /** Nodes that the pending index starts with; it doubles up to pendingOperationsMax. */

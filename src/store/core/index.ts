@@ -113,7 +113,13 @@ export {
   streamBytes,
   type TableList,
 } from './state/table-copy.js';
-export { Store, type StoreBlobs, type StoreReplica, stateListenerOf } from './store.js';
+export {
+  Store,
+  type StoreBlobs,
+  type StoreReplica,
+  stateListenerOf,
+  withinOneAnswer,
+} from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';
 export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upkeep/checkpoint.js';

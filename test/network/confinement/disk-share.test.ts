@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { ShardingServiceDefinition as sharding } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
+import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { eventually } from '../../deploy/eventually.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
 import { identities, TwoApplications } from './two-applications.js';

@@ -15,7 +15,7 @@ import {
   type StoredValue,
 } from '../../../storage/state/index.js';
 import type { KeyEntry, LeaderClaim, StaleValue } from '../../../store/contract/index.js';
-import type { Store } from '../../../store/core/index.js';
+import { type Store, withinOneAnswer } from '../../../store/core/index.js';
 import type { ShardReplica } from './shard-replica.js';
 
 /**
@@ -143,6 +143,7 @@ export async function valuesInSlices(
 ): Promise<(Buffer | undefined)[]> {
   const hasExpired = store.reader.expiredBy(store.reader.wallMs);
   const values: (Buffer | undefined)[] = [];
+  const count = withinOneAnswer();
   // The caller may release its version between two slices.
   store.acquireSnapshotAt(version);
   try {
@@ -152,6 +153,7 @@ export async function valuesInSlices(
         ? store.hasMany(...asked).then(omittedValues)
         : store.getMany(...asked);
       const slice = await found;
+      slice.forEach(count);
       values.push(...slice);
       return slice.reduce((sum, value) => sum + (value?.length ?? 0), 0);
     });

@@ -8,6 +8,7 @@
  */
 
 import type { PaxosGroup } from '../../../protocols/consensus/index.js';
+import { ByteQueue } from '../../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import {
   CacheBudget,
@@ -65,6 +66,8 @@ export class NodeMemory {
   #appliedBytes = 0;
   #isFlushing = false;
   readonly snapshotTurns = new SnapshotTurns();
+  /** The reads of several keys that are at the tables. */
+  readonly manyReads = new ByteQueue(limits.manyReadsBytesMax);
 
   constructor(plan: MemoryPlan) {
     this.#plan = plan;

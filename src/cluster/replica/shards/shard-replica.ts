@@ -222,6 +222,7 @@ export class ShardReplica implements StoreReplica {
       readChanges: ({ after }, range, upTo) => changes.read(after, range, upTo),
       readFailed: (error) => this.#readFailed(error),
       replica: this,
+      manyReads: this.#deps.memory.manyReads,
     });
   }
 

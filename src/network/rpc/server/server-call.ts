@@ -96,8 +96,9 @@ export class ServerCall {
   }
 
   /** Runs a read whose size is unknown before: see AnswerReads. */
-  readAnswer<T>(read: () => Promise<T>): Promise<T> {
+  readAnswer<T>(read: () => Promise<T>, keys = 1): Promise<T> {
     const reserved = this.peer.share.answers?.run<T>({
+      keys: keys > 1 ? keys : undefined,
       read: () => (this.#hasEnded ? Promise.reject(endedEarly()) : read()),
       bytesOf: bytesOfAnswer,
       made: (_, memory) => this.#keep(memory),
