@@ -24,6 +24,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'large values pass the hung device of a leader among 3 nodes',
   },
   {
+    name: 'a repair that waits for a hung node holds the memory of reads',
+    file: 'src/cluster/replica/values/cluster-values.js',
+    find: `const slab = this.#repairSlab;`,
+    replace: `const slab = this.#slab;`,
+    test: 'test/simulation/nodes/sick-disk.test.js',
+    expects: 'repairs that wait for a hung follower hold up no get, and its node may stop',
+  },
+  {
     name: 'a repeated join gets another incarnation',
     file: 'src/cluster/member/directory/directory-leader.js',
     find: `node.joinId === joinId`,

@@ -115,7 +115,7 @@ async function writeMissing(
     await Promise.allSettled(appends.values());
     return { plan, appends };
   };
-  // A resting stripe must not hold memory that reads need.
+  // A resting stripe must not hold memory that other shards need.
   if (isSlabShared === true) return step((meter) => slab.withSlot(bytes, (at) => write(at, meter)));
   // The wait for memory can be long, and the load may change meanwhile.
   return slab.withSlot(bytes, (offset) => step((meter) => write(offset, meter)));

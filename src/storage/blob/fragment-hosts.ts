@@ -73,7 +73,7 @@ export interface FragmentHosts {
   /** Limits on concurrent repair: values at once, and stripes per value. */
   readonly valuesAtOnce: number;
   readonly stripesAtOnce: number;
-  /** Reads of users take their memory from `slab` too. */
+  /** Repairs of other shards take their memory from `slab` too. */
   readonly isSlabShared?: boolean;
   /** Why no repair may start now, or null. */
   readonly blocker: ThemisError | null;

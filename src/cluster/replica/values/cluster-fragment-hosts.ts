@@ -4,6 +4,8 @@
  * delete a copy that the new one relies on.
  */
 import { isLeaderLost, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { within } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   type CatalogValue,
@@ -41,7 +43,7 @@ export interface ClusterFragmentHostsDeps extends GatheringDeps {
 
 export class ClusterFragmentHosts implements FragmentHosts {
   readonly slab: SharedSlab;
-  /** Repair shares the memory of reads, and a node may lead many shards. */
+  /** The repairs of all shards that a node leads share the slab. */
   readonly valuesAtOnce = 1;
   readonly stripesAtOnce = 1;
   readonly isSlabShared = true;
@@ -206,9 +208,12 @@ class ValueOnNodes implements LocatedValue {
 
   async append(name: FragmentName, place: number, offset: number, bytes: number) {
     const { kernel, slab: memory } = this.#deps;
+    let hasSlot = true;
+    const sealed = { memory, offset, bytes, isWanted: () => hasSlot };
     try {
-      await sendFragment(kernel, this.#node(place), name, { memory, offset, bytes });
+      await this.#ask(place, (node) => sendFragment(kernel, node, name, sealed));
     } catch (error) {
+      hasSlot = false;
       if (!isLeaderLost(error)) this.zones.refusing.add(place);
       throw error;
     }
@@ -222,7 +227,7 @@ class ValueOnNodes implements LocatedValue {
     const { manifest } = this;
     const bytes = fragmentStride(manifest, name.stripe);
     const expected = { ...name, digest: digestOf(manifest, name) };
-    const isSound = await this.#node(place).read(expected, bytes, () => undefined);
+    const isSound = await this.#ask(place, (node) => node.read(expected, bytes, () => undefined));
     return isSound ? null : `node ${place} has no sound copy`;
   }
 
@@ -232,6 +237,13 @@ class ValueOnNodes implements LocatedValue {
     await this.#node(place).drop(name, fence);
     doubtful.delete(copyKey(name, place));
     balance.changed(place, -fragmentStride(this.manifest, name.stripe));
+  }
+
+  /** A call that a hung device holds must not stop the repair of other values. */
+  #ask<T>(place: number, call: (node: FragmentNode) => Promise<T>): Promise<T> {
+    return within(this.#deps.timers, limits.blobWriteMs, call(this.#node(place)), () => {
+      throw new ThemisError('THEMIS_DEVICE_FAILED', `The device of node ${place} does not answer.`);
+    });
   }
 
   #node(place: number): FragmentNode {

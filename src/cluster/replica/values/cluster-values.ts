@@ -109,6 +109,8 @@ export class ClusterValues implements ValueService, ServedValues {
   readonly #names: ValueNames;
   readonly #writes: BlobWrites;
   readonly #slab: SharedSlab;
+  /** A repair keeps its slot while it waits for a node, so reads must not share its memory. */
+  readonly #repairSlab: SharedSlab;
   readonly #search: FragmentSearch;
   /** Staged values that a write may still refer to. */
   readonly #kept: RecentValues;
@@ -139,6 +141,8 @@ export class ClusterValues implements ValueService, ServedValues {
       incomplete: () => undefined,
     });
     this.#slab = new SharedSlab(random, limits.blobReadMemoryBytes);
+    // Extra copies may widen a stripe beyond one slot.
+    this.#repairSlab = new SharedSlab(random, 2 * limits.blobSlotBytesMax);
     this.#search = new FragmentSearch(nodes, backend.timers);
     this.pins = new BlobPins(({ blob, stripes, width }) => {
       devices.forgetBlob(blob, stripes, width);
@@ -329,7 +333,8 @@ export class ClusterValues implements ValueService, ServedValues {
       const option = redundancyOfKey(options, key) ?? (addsThirdCopies() ? undefined : twoCopies);
       return parityOfCopies(nodes().length, replicas(), option);
     };
-    return new ClusterFragmentHosts({ ...this.#gathering, ...own, owns, parityWanted });
+    const slab = this.#repairSlab;
+    return new ClusterFragmentHosts({ ...this.#gathering, ...own, slab, owns, parityWanted });
   }
 
   /** See FragmentSearch. */
