@@ -38,6 +38,10 @@ export const steadyGapMsMax = 3_000;
 export const threadIdleMs = 10_000;
 /** A background task stops waiting for a busy thread when none has begun for this long. */
 export const backgroundTaskWaitMs = 1_000;
+/** A thread that has read devices for this long does not count against the size of its pool. */
+export const blockedTaskMs = 250;
+/** Most such threads beyond the size of a pool. */
+export const blockedThreadsMax = 32;
 /** Threads of each pool that a node starts under a steady load: by default, all that it can have. */
 export const warmThreadsMax = 3;
 /** Bounds of the pause before each of these starts. All must end within half a minute. */

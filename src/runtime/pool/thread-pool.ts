@@ -6,6 +6,7 @@
  *
  *   a task that finds no idle thread   starts one, and runs in the first thread that is idle
  *   a background task                  waits for a thread that exists, unless all seem to hang
+ *   a task that reads devices          leaves its place to a new thread once it seems to hang
  *   an idle thread                     exits only after the process's load has ended, too
  *
  * Each thread has a piscina of its own, because piscina alone decides when its threads start.
@@ -33,8 +34,8 @@ export interface ThreadPoolOptions {
   readonly keeper?: ThreadKeeper;
 }
 
-/** No call waits for a `background` task. */
-export type TaskUrgency = 'prompt' | 'background';
+/** No call waits for a `background` task. A `device` task is prompt, and may hang on a device. */
+export type TaskUrgency = 'prompt' | 'device' | 'background';
 
 export interface ThreadPool {
   /**
@@ -55,12 +56,13 @@ export function createThreadPool(options: ThreadPoolOptions): ThreadPool & Warma
 interface PoolTask {
   readonly task: string;
   readonly argument: unknown;
+  readonly urgency: TaskUrgency;
   readonly outcome: Deferred<Outcome<unknown>>;
 }
 
 interface PoolThread {
   readonly piscina: Piscina;
-  phase: 'starting' | 'busy' | 'idle';
+  phase: 'starting' | 'busy' | 'blocked' | 'idle';
   idleSinceMs: number;
   exitTimer: TimerHandle | null;
 }
@@ -70,7 +72,7 @@ class PiscinaPool implements ThreadPool, WarmablePool {
   readonly #keeper: ThreadKeeper;
   /** The oldest idle thread takes a task: its code is compiled, and the others may exit. */
   readonly #threads = new Set<PoolThread>();
-  readonly #waiting: Record<TaskUrgency, PoolTask[]> = { prompt: [], background: [] };
+  readonly #waiting = { prompt: [] as PoolTask[], background: [] as PoolTask[] };
   /** Runs while background tasks wait and none of them begins. */
   #overdueTimer: TimerHandle | null = null;
   #closed = false;
@@ -124,11 +126,11 @@ class PiscinaPool implements ThreadPool, WarmablePool {
       const message = `Pool ${name} has ${queueMax} tasks waiting; retry ${task} later.`;
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    const waiting = { task, argument, outcome: new Deferred<Outcome<unknown>>() };
+    const waiting = { task, argument, urgency, outcome: new Deferred<Outcome<unknown>>() };
     let outcome: Outcome<unknown>;
     this.#unfinished++;
     try {
-      this.#waiting[urgency].push(waiting);
+      this.#waiting[urgency === 'device' ? 'prompt' : urgency].push(waiting);
       this.#dispatch();
       outcome = await waiting.outcome.promise;
     } catch (error) {
@@ -148,9 +150,10 @@ class PiscinaPool implements ThreadPool, WarmablePool {
 
   #dispatch(): void {
     const { prompt, background } = this.#waiting;
-    let starting = 0;
+    let [starting, blocked] = [0, 0];
     for (const thread of this.#threads) {
       if (thread.phase === 'starting') starting++;
+      if (thread.phase === 'blocked') blocked++;
       if (thread.phase !== 'idle') continue;
       if (prompt.length === 0) this.#cancelOverdueTimer();
       const task = prompt.shift() ?? background.shift();
@@ -159,7 +162,8 @@ class PiscinaPool implements ThreadPool, WarmablePool {
     }
     const isNeeded =
       prompt.length > starting || (background.length > 0 && this.#threads.size === 0);
-    if (isNeeded && this.#threads.size < this.#options.threads) this.startThread();
+    const threadsMax = this.#options.threads + Math.min(blocked, limits.blockedThreadsMax);
+    if (isNeeded && this.#threads.size < threadsMax) this.startThread();
     if (background.length === 0) return;
     this.#overdueTimer ??= this.#keeper.timers.after(limits.backgroundTaskWaitMs, () => {
       this.#overdueTimer = null;
@@ -169,13 +173,20 @@ class PiscinaPool implements ThreadPool, WarmablePool {
     });
   }
 
-  async #runIn(thread: PoolThread, { task, argument, outcome }: PoolTask): Promise<void> {
+  async #runIn(thread: PoolThread, { task, argument, urgency, outcome }: PoolTask): Promise<void> {
     thread.phase = 'busy';
+    const block = (): void => {
+      thread.phase = 'blocked';
+      this.#dispatch();
+    };
+    const timer =
+      urgency === 'device' ? this.#keeper.timers.after(limits.blockedTaskMs, block) : null;
     try {
       outcome.resolve(contentOf(await thread.piscina.run(enveloped({ task, argument }))));
     } catch (error) {
       outcome.reject(error);
     }
+    timer?.cancel();
     if (thread.piscina.threads.length === 0) this.#exited(thread, 'it exited');
     else this.#release(thread);
   }

@@ -2,20 +2,21 @@
  * Reads stripes in compute threads: plans where the fragments are, batches waiting reads into one
  * task, reports damage and copies the result out.
  *
- * A slow task is hedged: its thread publishes the device it is blocked on, a second task reads
- * without that device, and the first result wins. Reads avoid the device until it answers. A read
- * is planned again if a fragment has moved meanwhile.
+ * A task publishes the device that it reads. A late task blocks that device, for as long as it
+ * stays there, and its requests are queued again; the first result wins. No new task reads a
+ * blocked device: a request that needs one waits without a thread or memory. A read is also planned
+ * again if a fragment has moved meanwhile.
  */
 import { MiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { DiskMeter, TimerHandle, Timing } from '../../runtime/io/index.js';
+import type { DiskMeter, RandomStream, Timing } from '../../runtime/io/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, type PiecePlan, planPiece } from './piece-plan.js';
 import { type PieceResult, pieceBytes, pieceLayout, type ReadArgument } from './read-pieces.js';
 import { lostPiece, mayChange, reportFindings, type TriageDeps } from './read-triage.js';
-import type { SharedSlab } from './shared-slab.js';
+import { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength } from './stripe-layout.js';
 import { coalesced } from './task-batcher.js';
 import { asThemisError } from './task-error.js';
@@ -23,10 +24,11 @@ import { asThemisError } from './task-error.js';
 export interface ReaderDeps extends TriageDeps, Timing {
   readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;
   readonly compute: BlobCompute;
-  /** Gets the reads that were hedged. */
+  /** Gets the waits for blocked devices. */
   readonly disk?: DiskMeter;
   readonly clusterId: Uint8Array;
   readonly slab: SharedSlab;
+  readonly random: RandomStream;
 }
 
 interface StripeRequest {
@@ -39,8 +41,9 @@ interface StripeRequest {
   readonly resolve: () => void;
   readonly reject: (error: ThemisError) => void;
   attempts: number;
-  /** Includes slow devices, because the others had too few fragments. */
-  includesSlow: boolean;
+  /** Tasks and queue entries that may still answer it. */
+  chances: number;
+  isDone: boolean;
 }
 
 /** The requests of one task. */
@@ -49,23 +52,30 @@ interface PieceBatch {
   readonly plans: readonly PiecePlan[];
   readonly argument: ReadArgument;
   readonly table: PathTable;
+  readonly slab: SharedSlab;
   readonly bytes: number;
 }
 
 export class BlobReader {
   readonly #deps: ReaderDeps;
   readonly #hedge = new HedgeDelay();
-  /** Devices that currently block a read. */
-  readonly #slow = new Set<number>();
+  /** The device on which each late task was last seen, if any. */
+  readonly #late = new Map<PieceBatch, number | undefined>();
+  /** Replaced when late tasks leave too little of it. */
+  #slab: SharedSlab;
   /** Free words for `ReadArgument.progress`. */
   readonly #words: Int32Array[] = [];
   #waiting: StripeRequest[] = [];
+  /** Requests that need a blocked device. */
+  #parked: StripeRequest[] = [];
+  /** Tasks that are not late. */
   #running = 0;
   /** Requests of the same tick share tasks. */
   readonly #schedule = coalesced(() => this.#next());
 
   constructor(deps: ReaderDeps) {
     this.#deps = deps;
+    this.#slab = deps.slab;
   }
 
   /**
@@ -73,176 +83,156 @@ export class BlobReader {
    * THEMIS_OVERLOADED, THEMIS_TASK_FAILED.
    */
   read(manifest: Manifest, range: StripeRange, deliver: StripeRequest['deliver']): Promise<void> {
-    if (this.#waiting.length >= limits.blobReadsWaitingMax) {
-      const message = `${this.#waiting.length} reads of large values wait for a thread. Retry later.`;
+    const waiting = this.#waiting.length + this.#parked.length;
+    if (waiting >= limits.blobReadsWaitingMax) {
+      const message = `${waiting} reads of large values wait for a thread. Retry later.`;
       return Promise.reject(new ThemisError('THEMIS_OVERLOADED', message));
     }
     const length = stripeLength(manifest, range.stripe);
     const slotBytes = pieceBytes({ ...manifest, ...range, length });
     const bytes = range.to - range.from;
     return new Promise((resolve, reject) => {
-      const fresh = { attempts: 0, includesSlow: false };
+      const fresh = { attempts: 0, chances: 0, isDone: false };
       this.#add({ manifest, range, deliver, bytes, slotBytes, resolve, reject, ...fresh });
     });
   }
 
   /** Rejects queued reads; running ones continue. */
   rejectWaiting(error: ThemisError): void {
-    for (const { reject } of this.#waiting.splice(0)) reject(error);
+    const queued = [...this.#waiting.splice(0), ...this.#parked.splice(0)];
+    for (const request of queued) this.#fail(request, error);
   }
 
   #add(request: StripeRequest): void {
+    request.chances += 1;
     this.#waiting.push(request);
     this.#schedule();
   }
 
   #next(): void {
     while (this.#running < this.#deps.compute.threads && this.#waiting.length > 0) {
-      const { requests, slots } = this.#takeBatch();
-      if (requests.length === 0) return;
-      this.#running += 1;
-      void this.#run(requests, slots);
+      const batch = this.#takeBatch();
+      if (batch !== null) void this.#run(batch);
+      else if (this.#waiting.length === 0 || this.#running > 0) return;
+      else this.#slab = new SharedSlab(this.#deps.random, this.#slab.byteLength);
     }
   }
 
-  /** Empty while the slab is full. */
-  #takeBatch(): { requests: StripeRequest[]; slots: number[] } {
-    let bytes = 0;
-    const slots: number[] = [];
+  /** Null while the slab is full, or if no waiting request can run. */
+  #takeBatch(): PieceBatch | null {
+    const [{ devices, clusterId }, slab] = [this.#deps, this.#slab];
+    const blocked = new Set(this.#late.values());
+    const table = new PathTable();
+    const requests: StripeRequest[] = [];
+    const plans: PiecePlan[] = [];
+    let [bytes, taken] = [0, 0];
     for (const request of this.#waiting) {
-      if (slots.length > 0 && bytes + request.bytes > limits.blobReadBatchBytes) break;
-      const slot = this.#deps.slab.take(request.slotBytes);
+      if (bytes > 0 && bytes + request.bytes > limits.blobReadBatchBytes) break;
+      const slot = slab.take(request.slotBytes);
       if (slot < 0) break;
-      slots.push(slot);
+      taken += 1;
+      if (request.isDone || this.#mustWait(request, blocked)) {
+        slab.free(slot);
+        if (!request.isDone) this.#parked.push(request);
+        continue;
+      }
+      const { manifest, range } = request;
+      plans.push(planPiece(manifest, range, slot, devices, table, (one) => blocked.has(one)));
+      requests.push(request);
       bytes += request.bytes;
     }
-    return { requests: this.#waiting.splice(0, slots.length), slots };
-  }
-
-  async #run(requests: readonly StripeRequest[], slots: readonly number[]): Promise<void> {
-    try {
-      for (const request of requests) request.attempts += 1;
-      await this.#readBatch(this.#plan(requests, slots));
-    } catch (error) {
-      const failure = asThemisError(error, 'reading a value');
-      for (const { reject } of requests) reject(failure);
-    } finally {
-      this.#running -= 1;
-      this.#next();
-    }
-  }
-
-  #plan(requests: readonly StripeRequest[], slots: readonly number[]): PieceBatch {
-    const { devices, clusterId, slab } = this.#deps;
-    const table = new PathTable();
-    const plans = requests.map((request, i) => {
-      const { manifest, range, includesSlow } = request;
-      const slot = must(slots[i], 'a slot for each request');
-      const avoid = (device: number): boolean => !includesSlow && this.#slow.has(device);
-      return planPiece(manifest, range, slot, devices, table, avoid);
-    });
-    const { paths } = table;
+    this.#waiting.splice(0, taken);
+    if (requests.length === 0) return null;
     const pieces = plans.map(({ piece }) => piece);
     const progress = this.#words.pop() ?? new Int32Array(new SharedArrayBuffer(4));
-    const argument = { slab: slab.posted, clusterId, paths, pieces, progress };
-    const bytes = requests.reduce((sum, request) => sum + request.bytes, 0);
-    return { requests, plans, argument, table, bytes };
+    const argument = { slab: slab.posted, clusterId, paths: table.paths, pieces, progress };
+    return { requests, plans, argument, table, slab, bytes };
   }
 
-  /** Hedges the task when it is late, and resolves with the first result. */
-  #readBatch(batch: PieceBatch): Promise<void> {
-    const { clock, timers } = this.#deps;
+  /** True if a blocked device has a fragment, and the others have too few or have failed. */
+  #mustWait(request: StripeRequest, blocked: ReadonlySet<number | undefined>): boolean {
+    if (blocked.size === 0) return false;
+    const { blob, data, parity } = request.manifest;
+    const places = Array.from({ length: data + parity }, (_, number) => {
+      return this.#deps.devices.locate(blob, request.range.stripe, number) ?? [];
+    }).flat();
+    const free = places.filter(({ device }) => !blocked.has(device)).length;
+    return free < places.length && (free < data || request.attempts > 0);
+  }
+
+  async #run(batch: PieceBatch): Promise<void> {
+    const { clock, compute } = this.#deps;
     const began = clock.monotonicMs();
-    return new Promise((resolve, reject) => {
-      let timer: TimerHandle | null = null;
-      let isDone = false;
-      let running = 0;
-      const end = (): void => {
-        isDone = true;
-        timer?.cancel();
-      };
-      const run = async (one: PieceBatch): Promise<void> => {
-        running += 1;
-        try {
-          const results = await this.#deps.compute.run('read-pieces', one.argument);
-          for (const [i, { findings }] of results.entries()) {
-            reportFindings(this.#deps, must(one.plans[i], 'a plan for each result'), findings);
-          }
-          if (isDone) return;
-          end();
-          if (one === batch) this.#hedge.observe(one.bytes, clock.monotonicMs() - began);
-          this.#settle(one, results);
-          resolve();
-        } catch (error) {
-          // The other task may still succeed.
-          if (running > 1 && !isDone) return;
-          end();
-          reject(error);
-        } finally {
-          running -= 1;
-          this.#release(one);
-        }
-      };
-      const arm = (): void => {
-        timer = timers.after(this.#hedge.after(batch.bytes), () => {
-          const path = Atomics.load(batch.argument.progress, 0) - 1;
-          // The task is queued or computing, not blocked on a device.
-          if (path < 0) return arm();
-          const device = must(batch.table.devices[path], 'progress names a path of the task');
-          this.#slow.add(device);
-          this.#deps.disk?.lane(`reads of device ${device}`).time(first);
-          void first.finally(() => this.#slow.delete(device));
-          const other = this.#planHedge(batch);
-          if (other !== null) void run(other);
-        });
-      };
-      const first = run(batch);
-      arm();
-    });
-  }
-
-  /** Plans the same requests in new slots, without slow devices; null if the slab is full. */
-  #planHedge({ requests }: PieceBatch): PieceBatch | null {
-    const { slab } = this.#deps;
-    const slots: number[] = [];
-    for (const { slotBytes } of requests) {
-      const slot = slab.take(slotBytes);
-      if (slot < 0) {
-        for (const taken of slots) slab.free(taken);
-        return null;
-      }
-      slots.push(slot);
+    this.#running += 1;
+    const unwatch = this.#watch(batch);
+    try {
+      const results = await compute.run('read-pieces', batch.argument);
+      if (!batch.requests[0]?.isDone) this.#hedge.observe(batch.bytes, clock.monotonicMs() - began);
+      for (const [i, result] of results.entries()) this.#settle(batch, i, result);
+    } catch (error) {
+      const failure = asThemisError(error, 'reading a value');
+      for (const request of batch.requests) this.#fail(request, failure);
     }
-    return this.#plan(requests, slots);
-  }
-
-  /** Call only after the task has ended: it writes to its slots until then. */
-  #release({ argument }: PieceBatch): void {
-    for (const { offset } of argument.pieces) this.#deps.slab.free(offset);
-    this.#words.push(argument.progress);
+    unwatch();
+    // The task has written to its slots until now.
+    for (const { offset } of batch.argument.pieces) batch.slab.free(offset);
+    this.#words.push(batch.argument.progress);
+    if (!this.#late.delete(batch)) this.#running -= 1;
     this.#next();
   }
 
-  #settle(batch: PieceBatch, results: readonly PieceResult[]): void {
-    for (const [i, { kind, findings }] of results.entries()) {
-      const request = must(batch.requests[i], 'a request for each result');
-      const plan = must(batch.plans[i], 'a plan for each result');
-      if (kind === 'ok') this.#deliver(request, plan);
-      else if (this.#mayRetry(request, plan)) this.#add(request);
-      else request.reject(lostPiece(this.#deps, plan, findings));
+  /** Follows a task from device to device once it is late. Returns the function that stops. */
+  #watch(batch: PieceBatch): () => void {
+    const { timers, disk } = this.#deps;
+    let endWait: (() => void) | undefined;
+    const leave = (): void => {
+      if (!this.#late.has(batch)) return;
+      endWait?.();
+      this.#waiting.unshift(...this.#parked.splice(0));
+      this.#schedule();
+    };
+    const look = (): void => {
+      timer = timers.after(this.#hedge.after(batch.bytes), look);
+      // Undefined while the task is queued or computes.
+      const device = batch.table.devices[Atomics.load(batch.argument.progress, 0) - 1];
+      if (device === this.#late.get(batch)) return;
+      leave();
+      endWait = device === undefined ? undefined : disk?.lane(`reads of device ${device}`).begin();
+      if (!this.#late.has(batch)) {
+        this.#running -= 1;
+        for (const request of batch.requests) this.#add(request);
+      }
+      this.#late.set(batch, device);
+    };
+    let timer = timers.after(this.#hedge.after(batch.bytes), look);
+    return () => {
+      timer.cancel();
+      leave();
+    };
+  }
+
+  #settle({ requests, plans, slab }: PieceBatch, at: number, result: PieceResult): void {
+    const request = must(requests[at], 'a request for each result');
+    const plan = must(plans[at], 'a plan for each result');
+    reportFindings(this.#deps, plan, result.findings);
+    if (request.isDone) return;
+    if (result.kind === 'ok') {
+      const start = plan.piece.offset + pieceLayout(plan.piece).start;
+      request.deliver(slab.bytes.subarray(start, start + request.bytes));
+      request.isDone = true;
+      request.resolve();
+      return;
     }
+    request.attempts += 1;
+    const mayRetry = request.attempts < limits.blobReadAttempts && mayChange(this.#deps, plan);
+    if (mayRetry) this.#add(request);
+    this.#fail(request, lostPiece(this.#deps, plan, result.findings));
   }
 
-  #deliver({ deliver, bytes, resolve }: StripeRequest, { piece }: PiecePlan): void {
-    const start = piece.offset + pieceLayout(piece).start;
-    deliver(this.#deps.slab.bytes.subarray(start, start + bytes));
-    resolve();
-  }
-
-  #mayRetry(request: StripeRequest, plan: PiecePlan): boolean {
-    // A slow device may hold the only sound fragments, so a retry includes it.
-    request.includesSlow = true;
-    return request.attempts < limits.blobReadAttempts && mayChange(this.#deps, plan);
+  /** Rejects the request unless another task may still answer it. */
+  #fail(request: StripeRequest, error: ThemisError): void {
+    request.chances -= 1;
+    if (request.chances === 0) request.reject(error);
   }
 }
 
@@ -263,7 +253,8 @@ class HedgeDelay {
   /** The hedge delay for a read of `bytes`, in milliseconds. */
   after(bytes: number): number {
     const each = this.#mean + deviations * this.#deviation;
-    return Math.max(limits.blobHedgeMsMin, each * unitsOf(bytes));
+    // Without the upper bound, one read that waited out a hang would postpone later hedges.
+    return Math.max(limits.blobHedgeMsMin, Math.min(each * unitsOf(bytes), limits.slowCallMs));
   }
 
   observe(bytes: number, tookMs: number): void {

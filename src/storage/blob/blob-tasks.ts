@@ -23,7 +23,7 @@ export type BlobTasks = {
 
 /** Runs tasks in compute threads, or inline. */
 export interface BlobCompute {
-  /** Useful number of concurrent tasks. One more must be able to run while all of these hang. */
+  /** Useful number of concurrent tasks. Tasks that hang on a device hold up no others. */
   readonly threads: number;
   /**
    * `report` receives the time of a task that ran in a thread. Errors: THEMIS_OVERLOADED,

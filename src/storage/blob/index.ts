@@ -28,6 +28,7 @@ export {
   type BlobCompute,
   type BlobMessage,
   type BlobReply,
+  type BlobTasks,
   inlineCompute,
   isBlobMessage,
   runBlobTask,

@@ -11,7 +11,7 @@ import { lostPiece, mayChange, reportFindings } from './read-triage.js';
 import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
 import { TaskContext, type TaskDeps } from './task-context.js';
 
-export type SyncReaderDeps = TaskDeps & Omit<ReaderDeps, 'compute' | 'clock' | 'timers'>;
+export type SyncReaderDeps = TaskDeps & Omit<ReaderDeps, 'compute' | 'random' | 'clock' | 'timers'>;
 
 export class SyncReader {
   readonly #deps: SyncReaderDeps;

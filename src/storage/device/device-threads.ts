@@ -4,9 +4,10 @@
  *
  * A thread takes about 100 ms of processor time to start. So there is one, and another is started
  * only when tasks have waited `waitedMaxMs` together: in a long run of writes, or behind a hung
- * drive. Underused threads exit.
+ * drive. A thread that a hung drive holds does not count against the limit. Underused threads exit.
  */
 import { harmless, must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { type ThreadPool, UserTasks } from '../../runtime/pool/index.js';
 import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
@@ -14,6 +15,8 @@ import type { DeviceLocation } from './volume-files.js';
 
 /** About the time of a few multi-megabyte values on drives that take 5 ms to sync. */
 const waitedMaxMs = 500;
+/** A task this old holds its thread. Devices that wait behind it must not seem to hang, too. */
+const heldMs = limits.hungCallMs / 2;
 /** After this long without tasks, a run of writes is over. */
 const pauseMs = 100;
 /** Interval of the check whether waiting tasks need another thread. */
@@ -25,6 +28,8 @@ const busyPart = 0.05;
 interface Thread {
   readonly pool: ThreadPool;
   isBusy: boolean;
+  /** Start of its last task. */
+  beganMs: number;
   /** True until it has answered for the first time. */
   isStarting: boolean;
 }
@@ -111,6 +116,7 @@ export class SharedDeviceThreads {
     queue.thread = thread;
     queue.isRunning = true;
     thread.isBusy = true;
+    thread.beganMs = this.#lastMs;
     await task(thread, isMoved);
     this.#measure();
     queue.isRunning = false;
@@ -125,9 +131,11 @@ export class SharedDeviceThreads {
     if (thread !== null && !thread.isBusy && this.#threads.includes(thread)) return thread;
     const idle = this.#threads.find(({ isBusy }) => !isBusy);
     const isWorthIt = this.#threads.length === 0 || this.#waitedMs >= waitedMaxMs;
-    if (idle !== undefined || !isWorthIt || this.#threads.length >= this.#threadsMax) return idle;
+    if (idle !== undefined || !isWorthIt) return idle;
+    const working = this.#threads.filter(({ beganMs }) => this.#lastMs - beganMs < heldMs);
+    if (working.length >= this.#threadsMax) return undefined;
     this.#waitedMs = 0;
-    const started = { pool: this.#deps.start(), isBusy: false, isStarting: true };
+    const started = { pool: this.#deps.start(), isBusy: false, beganMs: 0, isStarting: true };
     this.#threads.push(started);
     return started;
   }

@@ -129,6 +129,21 @@ test('behind hung threads, a task starts another: a background task after a wait
   await threads.close();
 });
 
+test('threads that hang on devices leave their places to others', async () => {
+  const { clock, threads } = poolInVirtualTime();
+  const flags = [flag(), flag(), flag(), flag()];
+  const hanging = [];
+  for (const one of flags) {
+    await threads.run('echo', null);
+    hanging.push(threads.run('wait', one, 'device'));
+    clock.advance(limits.blockedTaskMs);
+  }
+  assert.is(await threads.run('echo', 1), 1);
+  flags.forEach(wake);
+  await Promise.all(hanging);
+  await threads.close();
+});
+
 test('an idle thread outlasts a steady load, also in bursts, but not those of probes', async () => {
   const keepsThread = async (periodMs: number): Promise<boolean> => {
     const { clock, keeper, threads } = poolInVirtualTime();

@@ -175,7 +175,7 @@ test('a task that failed is not hedged any more', async () => {
   assert.is(next.value?.length, small);
 });
 
-test('with too few others the slow device is read all the same', async () => {
+test('with too few others a read waits for the slow device, and takes no thread', async () => {
   const held = new HeldReads();
   const { store, devices, clock } = fixture({ compute: held.compute });
   const manifest = await put(store, randomValue(small));
@@ -187,13 +187,48 @@ test('with too few others the slow device is read all the same', async () => {
   Atomics.store(held.task(0).argument.progress, 0, 1);
   clock.advance(limits.blobHedgeMsMin);
   await settled();
-  assert.equal(
-    [...(held.task(1).argument.pieces[0]?.paths ?? [])].map((path) => path >= 0),
-    [true, true, true, true, false, false],
-  );
+  const second = watched(store.read(manifest));
+  const other = store.read(await put(store, randomValue(small)));
+  await settled();
+  assert.is(held.task(1).argument.pieces.length, 1, 'only the other value is read');
+  held.task(1).run();
+  await other;
   held.task(0).run();
   await settled();
   assert.is(read.value?.length, small);
+  held.task(2).run();
+  await settled();
+  assert.is(second.value?.length, small);
+});
+
+test('the blame follows a late task, and tasks that hang hold no memory of others', async () => {
+  const held = new HeldReads();
+  const { store, clock } = fixture({
+    compute: (setting) => ({ ...held.compute(setting), threads: 8 }),
+  });
+  const value = randomValue(6 * limits.blobStripeBytes);
+  const read = watched(store.read(await put(store, value)));
+  await settled();
+  const hanging = held.tasks.slice();
+  const hung = hanging[0]?.argument.paths[2] ?? '';
+  const stayAt = async (isThere: (path: string) => boolean): Promise<void> => {
+    for (const { argument } of hanging) {
+      Atomics.store(argument.progress, 0, argument.paths.findIndex(isThere) + 1);
+    }
+    clock.advance(limits.blobHedgeMsMin);
+    await settled();
+  };
+  await stayAt((path) => path === hanging[0]?.argument.paths[0]);
+  // The hedges avoid the wrong device, and meet the hung one.
+  hanging.push(...held.tasks.slice(hanging.length));
+  assert.ok(hanging.at(-1)?.argument.paths.includes(hung));
+  await stayAt((path) => path === hung);
+  for (let at = hanging.length; at < held.tasks.length; at++) {
+    assert.not.ok(held.task(at).argument.paths.includes(hung));
+    held.task(at).run();
+    await settled();
+  }
+  assert.ok(read.value?.equals(value));
 });
 
 test('a device that is slow is read after all when too little is left without it', async () => {
@@ -216,11 +251,10 @@ test('a device that is slow is read after all when too little is left without it
   held.task(1).run();
   await settled();
   assert.is(read.error, null, 'slow is not lost');
-  assert.is(paths(2).filter((path) => path < 0).length, 0, 'now nothing is left out');
-  held.task(2).run();
+  assert.is(held.tasks.length, 2, 'no second thread waits for the device');
+  held.task(0).run();
   await settled();
   assert.ok(read.value?.equals(value));
-  held.task(0).run();
 });
 
 test('reads that wait are bounded; closing fails them and waits for those that run', async () => {

@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import type { ThreadPool } from '../../../src/runtime/pool/index.js';
 import { SharedDeviceThreads } from '../../../src/storage/device/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
@@ -92,6 +93,17 @@ test('a drive that does not answer is left its thread, and others get another on
   assert.equal(await answerAll(1), ['1 probe /a moved', '1 probe /b moved', '1 probe /c moved']);
   await Promise.all(others);
   hanging?.answer();
+});
+
+test('drives that hang on all threads leave another one to the others', async () => {
+  const { threads, clock, running } = played();
+  const store = threads.use(1);
+  void store.run('probe', argumentFor('/a'));
+  running.pop()?.answer();
+  await settled();
+  for (const path of ['/a', '/b', '/c']) void store.run('probe', argumentFor(path));
+  clock.advance(limits.hungCallMs);
+  assert.equal(running.map(({ what }) => what).slice(0, 2), ['0 probe /a', '1 probe /b moved']);
 });
 
 test('threads come with a long run of writes, up to the most, and go when it is over', async () => {

@@ -40,7 +40,7 @@ import {
   type WarmablePool,
   workerUrls,
 } from '../../../runtime/pool/index.js';
-import type { BlobReply } from '../../../storage/blob/index.js';
+import type { BlobReply, BlobTasks } from '../../../storage/blob/index.js';
 import {
   type DeviceThreads,
   SharedDeviceThreads,
@@ -116,6 +116,15 @@ const backgroundTasks: ReadonlySet<keyof ComputeTasks> = new Set([
   'measure-replaced',
   'prune-snapshots',
   'write-snapshot',
+] as const);
+
+/** The tasks that a hung device can hold. */
+const deviceReads: ReadonlySet<keyof BlobTasks> = new Set([
+  'read-back',
+  'read-pieces',
+  'rebuild-stripes',
+  'scrub-stripes',
+  'verify-fragments',
 ] as const);
 
 /** A state applies nothing until a task with `begun` has begun, so writers may wait for that task. */
@@ -334,7 +343,8 @@ function blobDepsOf(
     blobCompute: {
       threads: computeThreads,
       run: async (task, argument, report) => {
-        const reply = await compute.run<BlobReply<never>>(task, { names, argument });
+        const urgency = deviceReads.has(task) ? 'device' : 'prompt';
+        const reply = await compute.run<BlobReply<never>>(task, { names, argument }, urgency);
         report?.(reply.workedMs);
         return reply.result;
       },
