@@ -14,11 +14,11 @@ export interface BlobDevices
       DeviceSet,
       'startGeneration' | 'append' | 'canWithdraw' | 'locate' | 'readPlace' | 'visit'
     >,
-    Pick<DeviceSet, 'forgetBlob' | 'forgetFragment' | 'reportFault' | 'reportReadFailure'> {
+    Pick<DeviceSet, 'forgetBlob' | 'forgetFragment' | 'reportReadFailure'> {
   readonly devices: readonly BlobDeviceView[];
 }
 
 export type WriteDevices = Pick<
   BlobDevices,
-  'devices' | 'append' | 'canWithdraw' | 'locate' | 'forgetBlob' | 'reportFault'
+  'devices' | 'append' | 'canWithdraw' | 'locate' | 'forgetBlob'
 >;

@@ -310,15 +310,10 @@ export class BlobWriter implements StripeListener {
     this.#checkEnded();
   }
 
-  /** Fails the devices that have not answered within `blobWriteMs`. */
   #timeOut(): void {
     const { devices } = this.#deps;
     const silent = new Set(this.#inFlight.values().flatMap((stripe) => stripe.pendingDevices()));
     const names = devices.devices.flatMap(({ number, path }) => (silent.has(number) ? path : []));
-    for (const device of silent) {
-      const message = `Device ${device} has not answered a write for ${limits.blobWriteMs} ms.`;
-      devices.reportFault(device, new ThemisError('THEMIS_IO', message));
-    }
     const message =
       `A large value was not stored within ${limits.blobWriteMs / 1000} s: it waited for ` +
       `${names.join(', ') || 'a thread'}. Nothing was written; check the disk, and retry.`;

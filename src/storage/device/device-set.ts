@@ -256,7 +256,7 @@ export class DeviceSet {
     if (target?.readFailed(code, why) === true) void this.#watch.probeOne(target);
   }
 
-  /** Reports a device that fails or does not answer; the kind of error determines its new state. */
+  /** Reports a device that fails; the kind of error determines its new state. */
   reportFault(device: number, error: unknown): void {
     this.#register.get(device)?.faulted(faultOf(error));
   }
@@ -457,7 +457,7 @@ export class DeviceSet {
   #startWatch(): void {
     if (this.#isClosed) return;
     this.#timer ??= this.#deps.timers.every(limits.deviceWatchMs, () => {
-      void this.probe();
+      this.#watch.tick();
       if (this.#renewalsDue === 0) return;
       this.#renewalsDue--;
       void this.#awaited(this.#renewOwnership());

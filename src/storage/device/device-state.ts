@@ -14,10 +14,11 @@
  *   damage         degraded       -                  -                 -
  *   healed         -              healthy if damage  -                 -
  *   vanished       failed         failed             failed            failed
+ *   hung           failed         failed             failed            -
  *   broken         failed         failed             failed            failed
  *   begin-rebuild  rebuilding     rebuilding         -                 -
  *   end-rebuild    -              -                  healthy/degraded  -
- *   returned       -              -                  -                 rebuilding if vanished
+ *   returned       -              -                  -                 rebuilding if not broken
  */
 import { unreachable } from '../../runtime/base/index.js';
 
@@ -29,7 +30,11 @@ export type DeviceState =
       readonly why: string;
     }
   | { readonly kind: 'rebuilding'; readonly isFull: boolean; readonly why: string }
-  | { readonly kind: 'failed'; readonly cause: 'vanished' | 'broken'; readonly why: string };
+  | {
+      readonly kind: 'failed';
+      readonly cause: 'vanished' | 'hung' | 'broken';
+      readonly why: string;
+    };
 
 export type DeviceEvent =
   | {
@@ -38,6 +43,7 @@ export type DeviceEvent =
         | 'read-only'
         | 'damage'
         | 'vanished'
+        | 'hung'
         | 'broken'
         | 'begin-rebuild'
         | 'returned';
@@ -69,6 +75,8 @@ export function step(state: DeviceState, event: DeviceEvent): DeviceState {
       return state.kind === 'degraded' && state.cause === 'damage' ? healthy : state;
     case 'vanished':
       return failed(state, 'vanished', event.why);
+    case 'hung':
+      return state.kind === 'failed' ? state : { kind: 'failed', cause: 'hung', why: event.why };
     case 'broken':
       if (state.kind === 'failed' && state.cause === 'broken') return state;
       return failed(state, 'broken', event.why);
@@ -78,7 +86,7 @@ export function step(state: DeviceState, event: DeviceEvent): DeviceState {
       if (state.kind !== 'rebuilding') return state;
       return state.isFull ? { kind: 'degraded', cause: 'full', why: state.why } : healthy;
     case 'returned':
-      return state.kind === 'failed' && state.cause === 'vanished'
+      return state.kind === 'failed' && state.cause !== 'broken'
         ? { kind: 'rebuilding', isFull: false, why: event.why }
         : state;
     default:

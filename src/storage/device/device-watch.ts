@@ -6,9 +6,13 @@
  *   state was working     room is noted            vanished
  *   state was vanished    loaded, rebuilding       stays; also when another store has it
  *
+ * A probe waits behind the device's running task. A device whose probe has no answer for
+ * `blobWriteMs` is failed as hung, which refuses its queued writes, and returns with the answer.
+ *
  * A folder whose drive was too full to make it a device is tried again at each probe.
  */
 import { must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { Device } from './device.js';
 import { faultOf } from './device-fault.js';
 import type { DeviceIdentity } from './device-identity.js';
@@ -20,6 +24,8 @@ import { whyNotOwn } from './recognition.js';
 export class DeviceWatch {
   readonly #register: DeviceRegister;
   readonly #probes = new Map<Device, Promise<void>>();
+  /** The wait for each running probe, counted in ticks: a paused process blames no device. */
+  readonly #waitedMs = new Map<Device, number>();
   #isClosed = false;
 
   constructor(register: DeviceRegister) {
@@ -28,6 +34,16 @@ export class DeviceWatch {
 
   async probe(): Promise<void> {
     await Promise.all(this.#register.devices.map((device) => this.probeOne(device)));
+  }
+
+  /** Call it every `deviceWatchMs`. */
+  tick(): void {
+    for (const [device, waitedMs] of this.#waitedMs) {
+      this.#waitedMs.set(device, waitedMs + limits.deviceWatchMs);
+      if (waitedMs < limits.blobWriteMs) continue;
+      device.apply({ kind: 'hung', why: `it has not answered for ${limits.blobWriteMs / 1000} s` });
+    }
+    void this.probe();
   }
 
   /** Resolves when no probe is running. */
@@ -52,7 +68,9 @@ export class DeviceWatch {
 
   async #probe(device: Device): Promise<void> {
     if (device.deviceId === null && !isFull(device.condition)) return;
+    this.#waitedMs.set(device, 0);
     const probe = await device.call.run('probe', {});
+    this.#waitedMs.delete(device);
     if (this.#isClosed || !this.#register.has(device)) return;
     try {
       if (probe.kind === 'fault') device.faulted(probe.fault);
@@ -68,8 +86,10 @@ export class DeviceWatch {
     for (const repair of repairs) device.repaired(repair);
     const id = must(device.deviceId, 'the id of a device that was one before');
     if (found.kind === 'device' && Buffer.compare(found.identity.deviceId, id) === 0) {
-      const isBack = device.condition.kind === 'failed' && device.condition.cause === 'vanished';
-      if (isBack) await this.#takeBack(device, found.identity);
+      const cause = device.condition.kind === 'failed' ? device.condition.cause : null;
+      if (cause === 'vanished') await this.#takeBack(device, found.identity);
+      // Its lock and its index have stayed valid.
+      if (cause === 'hung') device.apply({ kind: 'returned', why: 'it hung, and answers again' });
       if (room !== null) device.noteRoom(room);
       return;
     }

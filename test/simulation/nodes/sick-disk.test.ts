@@ -102,4 +102,30 @@ for (const [nodes, role] of [
   });
 }
 
+test('repairs that wait for a hung follower hold up no get, and its node may stop', () => {
+  const script = (cluster: DirectedCluster): void => {
+    const store = must(cluster.client.store, 'it is connected');
+    const value = Buffer.alloc(limits.blobStripeBytes);
+    cluster.run.random.stream('value').fill(value);
+    cluster.wait(store.put(Buffer.of(0), value));
+    const leaders = [1, 2, 3, 4].map((shard) => cluster.leaderOf(shard));
+    const sick = must(
+      cluster.machines.find((one) => !leaders.includes(one)),
+      'a node follows',
+    );
+    const { deviceThreads } = backendOf(sick);
+    deviceThreads.run = () => new Promise(() => undefined);
+    for (let key = 1; key <= 10; key++) cluster.wait(store.put(Buffer.of(key), value));
+    cluster.pass(3_000);
+    const beganMs = cluster.nowMs;
+    assert.ok(cluster.wait(store.get(Buffer.of(0)))?.equals(value));
+    assert.ok(cluster.nowMs - beganMs < 1_000, `the get took ${cluster.nowMs - beganMs} ms`);
+    cluster.pass(limits.blobWriteMs);
+    const { nodes } = healthOf(cluster);
+    const mayStop = nodes.flatMap(({ node, whyNotStop }) => (whyNotStop === null ? node : []));
+    assert.deepEqual(mayStop, [numberOf(sick)]);
+  };
+  return DirectedCluster.with(1, script, {}, { layout: { shards: 4 } });
+});
+
 test.run();

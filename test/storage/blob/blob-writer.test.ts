@@ -110,7 +110,7 @@ test('an abandoned draft leaves nothing, not even what comes late', async () => 
   assert.equal(missing, []);
 });
 
-test('devices that never answer are reported, and the write ends with a deadline', async () => {
+test('devices that never answer are named, and the write ends with a deadline', async () => {
   const { store, devices, clock } = fixture();
   devices.stall(0);
   devices.stall(1);
@@ -122,7 +122,6 @@ test('devices that never answer are reported, and the write ends with a deadline
   assert.is(await code, 'THEMIS_DEADLINE_EXCEEDED');
   const [first, second] = devices.devices.map(({ path }) => path);
   assert.match(`${await message}`, `it waited for ${first}, ${second}.`);
-  assert.equal(devices.faults.map(({ device }) => device).sort(), [0, 1]);
 });
 
 test('the zeros behind a value are zeros although the memory was used before', async () => {

@@ -30,7 +30,6 @@ interface Twin {
 
 export class TwinDevices implements BlobDevices {
   readonly fileSystem = new MemoryFileSystem();
-  readonly faults: { device: number; error: unknown }[] = [];
   readonly readFailures: { device: number; code: string }[] = [];
   readonly #twins: Twin[];
   readonly #inFlight = new Map<number, FragmentName>();
@@ -112,10 +111,6 @@ export class TwinDevices implements BlobDevices {
       }
     }
     return null;
-  }
-
-  reportFault(device: number, error: unknown): void {
-    this.faults.push({ device, error });
   }
 
   reportReadFailure(device: number, code: string): void {

@@ -20,6 +20,7 @@ const states = {
   'rebuilding-full': { kind: 'rebuilding', isFull: true, why: 'old' },
   vanished: { kind: 'failed', cause: 'vanished', why: 'old' },
   broken: { kind: 'failed', cause: 'broken', why: 'old' },
+  hung: { kind: 'failed', cause: 'hung', why: 'old' },
 } as const satisfies Record<string, DeviceState>;
 
 type Name = keyof typeof states;
@@ -31,16 +32,17 @@ function nameOf(state: DeviceState): string {
 
 /** What follows each state, in the order of `states`; a dot: it stays, the very same object. */
 const table: Readonly<Record<DeviceEvent['kind'], string>> = {
-  full: 'full . full full rebuilding-full . . .',
-  room: '. healthy . . . rebuilding . .',
-  'read-only': 'read-only read-only . read-only broken broken . .',
-  damage: 'damage . . . . . . .',
-  healed: '. . . healthy . . . .',
-  vanished: 'vanished vanished vanished vanished vanished vanished vanished vanished',
-  broken: 'broken broken broken broken broken broken broken .',
-  'begin-rebuild': 'rebuilding rebuilding-full rebuilding rebuilding . . . .',
-  'end-rebuild': '. . . . healthy full . .',
-  returned: '. . . . . . rebuilding .',
+  full: 'full . full full rebuilding-full . . . .',
+  room: '. healthy . . . rebuilding . . .',
+  'read-only': 'read-only read-only . read-only broken broken . . .',
+  damage: 'damage . . . . . . . .',
+  healed: '. . . healthy . . . . .',
+  vanished: 'vanished vanished vanished vanished vanished vanished vanished vanished vanished',
+  hung: 'hung hung hung hung hung hung . . .',
+  broken: 'broken broken broken broken broken broken broken . broken',
+  'begin-rebuild': 'rebuilding rebuilding-full rebuilding rebuilding . . . . .',
+  'end-rebuild': '. . . . healthy full . . .',
+  returned: '. . . . . . rebuilding . rebuilding',
 };
 
 test('every state under every event', () => {
@@ -58,11 +60,11 @@ test('every state under every event', () => {
 
 test('what takes writes, and what is read last', () => {
   const writable = Object.values(states).map((state) => isWritable(state));
-  assert.equal(writable, [true, false, false, true, true, false, false, false]);
+  assert.equal(writable, [true, false, false, true, true, false, false, false, false]);
   const copying = Object.values(states).map((state) => takesCopies(state));
-  assert.equal(copying, [true, true, false, true, true, true, false, false]);
+  assert.equal(copying, [true, true, false, true, true, true, false, false, false]);
   const ranks = Object.values(states).map((state) => readRank(state));
-  assert.equal(ranks, [0, 0, 0, 0, 0, 0, 1, 1]);
+  assert.equal(ranks, [0, 0, 0, 0, 0, 0, 1, 1, 1]);
   assert.is(whyOf(states.healthy), '');
   assert.is(whyOf(states.broken), 'old');
 });

@@ -1,7 +1,8 @@
 /** Folders that change while the store is open. */
+import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
+import { codeOf, Deferred } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { FileSystem } from '../../../src/runtime/io/index.js';
 import type { DeviceThreads } from '../../../src/storage/device/index.js';
@@ -145,6 +146,42 @@ test('reads that fail degrade a device, many break it, a missing file is looked 
   opened.set.reportReadFailure(1, 'ENOENT', 'no such file');
   await opened.set.idle();
   assert.equal(states(opened), ['0 failed', '1 failed']);
+  await opened.set.close();
+});
+
+test('a device that hangs refuses its queued writes, and returns when it answers', async () => {
+  const fs = disk();
+  const inline = inlineThreads(fs);
+  let hang: Deferred | null = null;
+  const threads: DeviceThreads = {
+    async run(task, argument) {
+      if (argument.setting.path === '/dev/a') await hang?.promise;
+      return inline.run(task, argument);
+    },
+  };
+  const opened = await openSet(fs, { threads });
+  await opened.set.startGeneration(0);
+  await append(opened.set, 0, nameOf(0), bytes);
+  hang = new Deferred();
+  const pass = async (ms: number): Promise<void> => {
+    for (let at = 0; at < ms; at += limits.deviceWatchMs) {
+      opened.clock.advance(limits.deviceWatchMs);
+      await setImmediate();
+    }
+  };
+  const running = append(opened.set, 0, nameOf(1), bytes);
+  await pass(limits.blobWriteMs);
+  const queued = append(opened.set, 0, nameOf(2), bytes);
+  assert.equal(states(opened), ['0 healthy', '1 healthy']);
+  await pass(2 * limits.deviceWatchMs);
+  assert.equal(states(opened), ['0 failed', '1 healthy']);
+  assert.is(await queued, 'THEMIS_DEVICE_FAILED');
+  hang.resolve();
+  await running;
+  await opened.set.idle();
+  assert.equal(states(opened), ['0 rebuilding', '1 healthy']);
+  await append(opened.set, 0, nameOf(3), bytes);
+  for (const at of [0, 1, 3]) assert.is(readBack(fs, opened.set, nameOf(at), bytes), 'right');
   await opened.set.close();
 });
 

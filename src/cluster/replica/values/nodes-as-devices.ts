@@ -45,8 +45,6 @@ export function nodesAsDevices(
         removed.catch(harmless('the upkeep of the node deletes them later'));
       }
     },
-    // Heartbeats detect unreachable nodes.
-    reportFault: () => undefined,
   };
 }
 
