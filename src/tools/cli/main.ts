@@ -30,6 +30,20 @@ import { tolerateBrokenPipe } from './text/terminal.js';
 const fileSystem = nodeFileSystem();
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
+let isNodeRunning = false;
+
+/**
+ * `process.exit` joins all threads, and a hung disk holds one for ever. So a node that has not
+ * stopped ends by the signal. The first process of a container cannot signal itself, and exits.
+ */
+function exitNow(exitCode: typeof process.exitCode, signal: NodeJS.Signals): never {
+  if (isNodeRunning) {
+    environment.exitOnSignal();
+    process.kill(process.pid, signal);
+  }
+  process.exit(exitCode);
+}
+
 async function tuneHeap(): Promise<void> {
   const { heapFlags } = await import('./node/heap-flags.js');
   const { setFlagsFromString } = await import('node:v8');
@@ -55,13 +69,17 @@ const environment: CommandEnvironment = {
   },
   startNode: async (options) => {
     const node = await (await import('../../api/server/start-node.js')).startNode(options);
+    isNodeRunning = true;
+    void node.whenStopped().then(() => {
+      isNodeRunning = false;
+    });
     // Not earlier: under other flags, V8 rejects the cached code that speeds up the start.
     node.whenReady().then(tuneHeap).catch(harmless('a node also works with the default flags'));
     return node;
   },
   exitWithin(delayMs, exitCode) {
     environment.timers.after(delayMs, () => {
-      process.exit(exitCode ?? process.exitCode ?? exitCodes.failure);
+      exitNow(exitCode ?? process.exitCode ?? exitCodes.failure, 'SIGKILL');
     });
   },
   connectStore: async (endpoints, options) => {
@@ -84,7 +102,7 @@ function interruptible(): AbortSignal {
   const controller = new AbortController();
   for (const name of signals) {
     process.on(name, () => {
-      if (controller.signal.aborted) process.exit(exitCodes.interrupted);
+      if (controller.signal.aborted) exitNow(exitCodes.interrupted, name);
       controller.abort();
     });
   }

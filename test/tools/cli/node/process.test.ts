@@ -2,12 +2,14 @@
 // real-time: real node processes get signals
 
 import { type ChildProcess, spawnSync } from 'node:child_process';
-import { closeSync, constants, openSync, writeSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { closeSync, constants, openSync, renameSync, writeFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../../src/runtime/base/index.js';
+import { identityName } from '../../../../src/storage/device/device-identity.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { finished, runCli, startCli } from '../spawn-cli.js';
@@ -122,7 +124,28 @@ test('a node stops in every phase, and starts again with --dir alone', async () 
   await again.event('ready');
   assert.is((await again.event('started'))['address'], address);
   const exit = await ended(again, 'SIGTERM', 'SIGINT');
-  assert.ok(exit === 130 || exit === 0, `exit code ${exit}`);
+  assert.ok(again.child.signalCode !== null || exit === 0, `exit code ${exit}`);
+});
+
+test('one signal ends a node whose device holds a thread', async () => {
+  const words = ['--dir', 'hung', '--listen', '127.0.0.1:0', '--insecure', '--drain-seconds', '1'];
+  const node = startNode(words);
+  await node.event('ready');
+  const { address = '' } = await node.event('started');
+  writeFileSync(`${cwd}/value`, randomBytes(2 ** 21));
+  const putWords = ['object', 'put', 'key', 'value', '--endpoints', address, '--insecure'];
+  const put = () => runCli(putWords, { cwd, env });
+  const { exit, err } = await put();
+  assert.is(exit, 0, err);
+  // The next probe of the device opens the pipe, which has no writer.
+  spawnSync('mkfifo', [`${cwd}/pipe`]);
+  renameSync(`${cwd}/pipe`, `${cwd}/hung/device-0/${identityName}`);
+  const hung = node.event('disk hung').then(() => null);
+  let last = put();
+  while ((await Promise.race([hung, last])) !== null) last = put();
+  await ended(node, 'SIGTERM');
+  assert.is(node.child.signalCode, 'SIGKILL');
+  await last;
 });
 
 test('a node serves and stops while its output is not read, or cannot be written', async () => {
