@@ -6,8 +6,14 @@ export const slowWriteMs = 100;
 /** A disk is slow after this many slow calls in a row. Log writes must take `slowWritesMs` in all. */
 export const slowWrites = 5;
 export const slowWritesMs = 2_000;
-/** A disk counts as slow for this long after its last such write, so that leaders do not flap. */
+/** A slow disk recovers this long after a fast call, if no slow call follows: leaders do not flap. */
 export const slowDiskMs = 10_000;
+/** Without any call of the kind that was slow, a disk counts as slow for this long. */
+export const untestedDiskMs = 10 * 60_000;
+/** A slow log hangs only after the time of this many of its writes: a new segment takes several. */
+export const stallWrites = 16;
+/** The bound of that time. */
+export const slowLogStallMsMax = 20_000;
 /** The unit in which the calls to a disk, other than the log's writes, are timed. */
 export const diskTickMs = 250;
 /** Such a call is slow beyond this duration. It includes the wait for a thread. */

@@ -61,6 +61,7 @@ export {
   parentOf,
 } from './files/make-folder.js';
 export { moveAside } from './files/move-aside.js';
+export { readSample } from './files/read-sample.js';
 export { SpoolFile } from './files/spool-file.js';
 export { spaceOf, stateSpaceOf } from './files/state-space.js';
 export {

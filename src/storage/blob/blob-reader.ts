@@ -7,6 +7,7 @@
  * blocked device: a request that needs one waits without a thread or memory. A read is also planned
  * again if a fragment has moved meanwhile.
  */
+import { dirname } from 'node:path';
 import { MiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { DiskMeter, RandomStream, Timing } from '../../runtime/io/index.js';
@@ -194,10 +195,14 @@ export class BlobReader {
     const look = (): void => {
       timer = timers.after(this.#hedge.after(batch.bytes), look);
       // Undefined while the task is queued or computes.
-      const device = batch.table.devices[Atomics.load(batch.argument.progress, 0) - 1];
+      const at = Atomics.load(batch.argument.progress, 0) - 1;
+      const [device, path] = [batch.table.devices[at], batch.table.paths[at]];
       if (device === this.#late.get(batch)) return;
       leave();
-      endWait = device === undefined ? undefined : disk?.lane(`reads of device ${device}`).begin();
+      endWait =
+        path === undefined
+          ? undefined
+          : disk?.lane(`reads of device ${device}`, dirname(path)).begin();
       if (!this.#late.has(batch)) {
         this.#running -= 1;
         for (const request of batch.requests) this.#add(request);

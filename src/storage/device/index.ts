@@ -54,4 +54,5 @@ export { namesAnother, notOwner, takeOverCommand } from './owner-verdict.js';
 export { recognizeFolder, whyNotOwn } from './recognition.js';
 export { type TakeOverReport, takeOverDevices } from './take-over.js';
 export { isSound, readTwin, writeTwin } from './twin-file.js';
+export { volumesFolder } from './volume.js';
 export { checkVolumes } from './volume-check.js';

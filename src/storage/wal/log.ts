@@ -11,6 +11,7 @@
 
 import { assert, KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import type { DiskLane } from '../../runtime/io/index.js';
 import type { InlineCommit } from './inline-commit.js';
 import type { LogDriver } from './log-driver.js';
 import type { LogRequest } from './log-request.js';
@@ -114,6 +115,8 @@ class InFlight {
 export class Log {
   readonly memory: Uint8Array;
   listener: LogListener = { durable: () => undefined, failed: () => undefined };
+  /** Times the waits for the log's thread. */
+  lane: DiskLane | undefined;
   readonly #ring: RingWriter;
   readonly #view: DataView;
   readonly #control: Int32Array;
@@ -447,7 +450,11 @@ export class Log {
     // Records that could not be written for lack of space stay in flight forever.
     if (Atomics.load(this.#control, logWords.phase) === logPhases.stopped) return;
     this.#watching = true;
+    // A wait for space or for `flush` says nothing about the speed of the disk.
+    const isWriting = this.spaceLevel === spaceLevels.ok && this.#inFlight.size > this.#unpublished;
+    const endWait = isWriting ? this.lane?.begin() : undefined;
     this.#driver.watch(this.#durable, () => {
+      endWait?.();
       this.#watching = false;
       this.#report();
     });

@@ -262,6 +262,7 @@ async function serve(opening: StoreOpening, recovered: Recovered): Promise<Serve
   const start = stateServeOf(opening, recovered);
   const client = await backend.startState(start, shared, listener, renew);
   undo.add(() => client.close());
+  log.lane = backend.disk.lane('writes of the log');
   log.isStateFull = () => client.isStalled || client.interruption?.code === 'THEMIS_DISK_FULL';
   const state: OpenState = {
     setting,

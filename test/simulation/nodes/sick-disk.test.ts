@@ -37,6 +37,7 @@ test('a leader whose reads hang hands over, and is named until they end', () => 
     end();
     cluster.pass(limits.slowDiskMs + 1_000);
     assert.deepEqual(healthOf(cluster).findings, []);
+    assert.match(healthOf(cluster).caveats.join(), /its disk is slow/);
   };
   return DirectedCluster.with(1, script, {}, { layout: { shards: 1 } });
 });

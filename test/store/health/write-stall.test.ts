@@ -84,4 +84,24 @@ for (const open of [plainWithHungLog, replicasWithoutEntries]) {
   });
 }
 
+test('a plain store names a log whose writes end late', async () => {
+  const world = new HurriedWorld();
+  let isBlocked = false;
+  const store = await plainWithHungLog(world, () => isBlocked);
+  try {
+    for (let puts = 0; puts < limits.slowWrites; puts++) {
+      assert.not.match(store.health().caveats.join(), 'its disk');
+      isBlocked = true;
+      const written = store.put(bytes('key'), bytes('late'));
+      await world.idle(3 * limits.slowCallMs);
+      isBlocked = false;
+      await written;
+    }
+    assert.match(store.health().caveats.join(), 'its disk is slow: writes of the log end late');
+  } finally {
+    await store.close();
+    world.end();
+  }
+});
+
 test.run();

@@ -150,7 +150,7 @@ export class Fitness {
   get checkAtMs(): number {
     const waitingSinceMs = this.#hungAtMs === null ? this.#waitingSinceMs : null;
     const sinceMs = waitingSinceMs ?? Number.POSITIVE_INFINITY;
-    const stallAtMs = sinceMs + this.#boundOf(this.#logStall, sinceMs);
+    const stallAtMs = sinceMs + this.#logBound(sinceMs);
     return this.#unfitUntilMs === Number.NEGATIVE_INFINITY
       ? stallAtMs
       : Math.min(stallAtMs, this.#unfitUntilMs);
@@ -171,11 +171,16 @@ export class Fitness {
   #stalls(nowMs: number): boolean {
     if (this.#waitingSinceMs === null) return false;
     // The same sum as in checkAtMs: a subtraction could round the other way.
-    return nowMs >= this.#waitingSinceMs + this.#boundOf(this.#logStall, this.#waitingSinceMs);
+    return nowMs >= this.#waitingSinceMs + this.#logBound(this.#waitingSinceMs);
   }
 
   #boundOf({ ms }: AdaptiveTimeout, sinceMs: number): number {
     return sinceMs < this.busyUntilMs ? (this.#bounds.stallMsMax ?? ms) : ms;
+  }
+
+  /** A slow disk passes on the lead by a transfer, and only to a better one. */
+  #logBound(sinceMs: number): number {
+    return Math.max(this.#boundOf(this.#logStall, sinceMs), this.#disk.patienceMs);
   }
 }
 
@@ -187,6 +192,7 @@ class SlowDisk {
   /** The current run of slow writes, and their total duration. */
   #writes = 0;
   #writesMs = 0;
+  #shortestMs = 0;
   /** Time spent on fast writes since the last slow one. */
   #fastMs = 0;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
@@ -201,14 +207,22 @@ class SlowDisk {
       if (!wasIdle && this.#fastMs < limits.slowWriteMs) return;
       this.#writes = 0;
       this.#writesMs = 0;
+      this.#slowUntilMs = Math.min(this.#slowUntilMs, nowMs + limits.slowDiskMs);
       return;
     }
     this.#fastMs = 0;
+    this.#shortestMs = this.#writes === 0 ? waitMs : Math.min(this.#shortestMs, waitMs);
     this.#writes++;
     this.#writesMs += waitMs;
     if (this.#writes >= limits.slowWrites && this.#writesMs >= limits.slowWritesMs) {
-      this.#slowUntilMs = nowMs + limits.slowDiskMs;
+      this.#slowUntilMs = nowMs + limits.untestedDiskMs;
     }
+  }
+
+  /** The longest wait that the speed of the last writes explains. One late write explains none. */
+  get patienceMs(): number {
+    if (this.#writes < 2) return 0;
+    return Math.min(limits.stallWrites * this.#shortestMs, limits.slowLogStallMsMax);
   }
 
   isSlow(nowMs: number): boolean {

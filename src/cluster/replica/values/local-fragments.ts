@@ -23,6 +23,7 @@ import {
   type FragmentName,
   type FragmentRead,
   sealedFragment,
+  volumesFolder,
 } from '../../../storage/device/index.js';
 import type { Identity } from '../../../storage/wal/index.js';
 import type {
@@ -196,8 +197,11 @@ export class LocalFragments implements FragmentNode {
     try {
       return await this.#slab.withSlot(bytes, async (offset) => {
         const read = this.#readInto(expected, offset, bytes, report);
-        if (!(await disk.lane('reads of large values').time(read, report !== undefined)))
-          return false;
+        const lane = disk.lane(
+          'reads of large values',
+          `${this.#deps.directory}/device-0/${volumesFolder}`,
+        );
+        if (!(await lane.time(read, report !== undefined))) return false;
         use(this.#slab.bytes.subarray(offset, offset + bytes));
         return true;
       });

@@ -5,7 +5,11 @@
  * Each kind of call has a lane, which times only its oldest open call, and only from when that call
  * became the oldest. So a queue that advances is not slow. Time is counted in ticks of a timer, so
  * a process that was paused or starved blames no disk.
+ *
+ * Only a fast call shows that a slow lane has recovered. Reads avoid a slow disk, so the meter
+ * samples the files of a slow lane of reads itself.
  */
+import { harmless } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { Timers } from '../time/clock.js';
 
@@ -17,16 +21,23 @@ export interface DiskTrouble {
 
 export class DiskMeter {
   readonly #timers: Pick<Timers, 'after'>;
+  readonly #readSample: ((folder: string) => Promise<void>) | undefined;
   readonly #lanes = new Map<string, DiskLane>();
   #isTicking = false;
 
-  constructor(timers: Pick<Timers, 'after'>) {
+  constructor(timers: Pick<Timers, 'after'>, readSample?: (folder: string) => Promise<void>) {
+    this.#readSample = readSample;
     this.#timers = timers;
   }
 
-  /** `calls` is a plural for messages, such as "reads of tables". */
-  lane(calls: string): DiskLane {
-    return this.#lanes.getOrInsertComputed(calls, () => new DiskLane(() => this.#keepTicking()));
+  /** `calls` is a plural for messages, such as "reads of tables". Reads name their `folder`. */
+  lane(calls: string, folder?: string): DiskLane {
+    const lane = this.#lanes.getOrInsertComputed(
+      calls,
+      () => new DiskLane(() => this.#keepTicking()),
+    );
+    if (folder !== undefined) lane.sample = this.#readSample?.bind(null, folder);
+    return lane;
   }
 
   /** A hung lane comes before a slow one. */
@@ -56,6 +67,8 @@ export function diskTroubleText({ state, calls }: DiskTrouble): string {
 }
 
 export class DiskLane {
+  /** Makes a call of this kind. */
+  sample: (() => Promise<void>) | undefined;
   readonly #wake: () => void;
   /** Oldest first. */
   readonly #open = new Set<() => void>();
@@ -79,10 +92,12 @@ export class DiskLane {
       const [oldest] = this.#open;
       this.#open.delete(end);
       if (oldest !== end) return;
-      if (!isLong) this.#slowCalls = this.#oldestMs > limits.slowCallMs ? this.#slowCalls + 1 : 0;
-      const isSlow = this.#slowCalls >= limits.slowWrites && !isLong;
+      const isLate = this.#oldestMs > limits.slowCallMs;
+      if (!isLong) this.#slowCalls = isLate ? this.#slowCalls + 1 : 0;
+      const isSlow = !isLong && (this.#slowCalls >= limits.slowWrites || this.state === 'slow');
+      if (!isLate) this.#slowLeftMs = Math.min(this.#slowLeftMs, limits.slowDiskMs);
       // After a hang, too, so that leaders do not return at once.
-      if (isSlow || this.state === 'hung') this.#slowLeftMs = limits.slowDiskMs;
+      else if (isSlow || this.state === 'hung') this.#slowLeftMs = limits.untestedDiskMs;
       this.#oldestMs = 0;
     };
     this.#open.add(end);
@@ -99,6 +114,9 @@ export class DiskLane {
   /** Returns whether the lane needs further ticks. */
   tick(): boolean {
     if (this.#open.size > 0) this.#oldestMs += limits.diskTickMs;
+    else if (this.#slowLeftMs > 0 && this.sample !== undefined) {
+      this.time(this.sample()).catch(harmless('the reads of callers report errors'));
+    }
     this.#slowLeftMs = Math.max(0, this.#slowLeftMs - limits.diskTickMs);
     return this.#open.size > 0 || this.#slowLeftMs > 0;
   }

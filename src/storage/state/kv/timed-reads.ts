@@ -6,8 +6,12 @@ import type { KeyValueIterator, KeyValueSnapshot, KeyValueStore } from './key-va
 const shortReadKeysMax = 16;
 
 /** Replaces the methods of the handle in place, so that its other members need no forwarding. */
-export function withTimedReads(store: KeyValueStore, disk: DiskMeter): KeyValueStore {
-  const lane = disk.lane('reads of tables');
+export function withTimedReads(
+  store: KeyValueStore,
+  disk: DiskMeter,
+  folder: string,
+): KeyValueStore {
+  const lane = disk.lane('reads of tables', folder);
   const timePages = (iterator: KeyValueIterator): KeyValueIterator => {
     const { nextPacked } = iterator;
     return {

@@ -145,7 +145,8 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     memory: memoryPlan,
     // Poisons the start, where the records are. Filling a whole ring would stall the event loop.
     discard: (bytes) => void bytes.fill(0xdd, 0, 256 * KiB),
-    openReadHandle: async (statePath) => withTimedReads(await stores.open(statePath), disk),
+    openReadHandle: async (statePath) =>
+      withTimedReads(await stores.open(statePath), disk, statePath),
     startState: (serve, { ring, stateControl: control, liveSnapshots }, listener, renew) => {
       const unreferenced: ServeDeps['unreferenced'] = (blobs) =>
         defer(() => listener.unreferenced(blobs));

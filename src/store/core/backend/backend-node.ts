@@ -17,6 +17,7 @@ import {
   nodeHostMeter,
   nodeRuntime,
   nodeTimers,
+  readSample,
   setImmediate,
   systemRandom,
 } from '../../../runtime/io/index.js';
@@ -168,7 +169,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const isInside = (path: string) => isLight === true && path.startsWith(`${dataFolder}/`);
   const events = options.events ?? new EventLog(nodeClock());
   const runtime = nodeRuntime();
-  const disk = new DiskMeter(runtime.timers);
+  const disk = new DiskMeter(runtime.timers, readSample);
   return {
     ...runtime,
     fileSystem,
@@ -197,7 +198,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     repairsTables: tableFiles(kernel) !== null,
     openReadHandle: async (statePath, use) => {
       const store = await openLevelStore(statePath, fileSystem, kernel, { ...options, ...use });
-      return withTimedReads(store, disk);
+      return withTimedReads(store, disk, statePath);
     },
     startState: (serve, shared, listener, renew) => {
       const start = (next: StateServe) => states.start(next, shared, listener, isLight === true);

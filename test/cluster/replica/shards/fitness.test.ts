@@ -1,7 +1,8 @@
 /** Whether a node may lead: a log that owes, a full disk, a loop that stood still. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Fitness } from '../../../../src/cluster/replica/shards/fitness.js';
+import { Fitness, fitnessBounds } from '../../../../src/cluster/replica/shards/fitness.js';
+import { limits } from '../../../../src/runtime/config/index.js';
 
 const bounds = { logStallMs: 100, loopStallMs: 50, recoveryMs: 200 };
 
@@ -90,6 +91,32 @@ test('a stall that has ended well is outlasted the next time', () => {
   fitness.late(0, 3_350);
   fitness.appended(4_000);
   assert.equal([fitness.isFit(4_399), fitness.isFit(4_400)], [true, false]);
+});
+
+/** A node after ten writes of 600 ms, at the time 6,000. */
+function afterSlowWrites(): Fitness {
+  const fitness = new Fitness(fitnessBounds);
+  for (let nowMs = 0; nowMs < 6_000; nowMs += 600) {
+    fitness.appended(nowMs);
+    fitness.durable(nowMs + 600, false);
+  }
+  return fitness;
+}
+
+test('a slow log does not hang in a step of many writes, but beyond it', () => {
+  const fitness = afterSlowWrites();
+  fitness.appended(6_000);
+  assert.is(fitness.isFit(6_000 + 10 * 600), true);
+  assert.is(fitness.checkAtMs, 6_000 + limits.stallWrites * 600);
+  assert.is(fitness.isFit(fitness.checkAtMs), false);
+});
+
+test('a slow log recovers by a fast write, and not by a pause', () => {
+  const fitness = afterSlowWrites();
+  assert.is(fitness.logState(60_000), 'slow');
+  fitness.appended(60_000);
+  fitness.durable(60_001, false);
+  assert.is(fitness.logState(60_001 + limits.slowDiskMs), 'ok');
 });
 
 test.run();

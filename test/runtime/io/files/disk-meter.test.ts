@@ -6,10 +6,10 @@ import { DiskMeter } from '../../../../src/runtime/io/index.js';
 import { type KeyValueStore, withTimedReads } from '../../../../src/storage/state/index.js';
 
 /** Its timers fire only in `pass`, however late that is. */
-function meterOf() {
+function meterOf(sample?: (folder: string) => Promise<void>) {
   const due: (() => void)[] = [];
   const after = (_: number, task: () => void) => ({ at: due.push(task), cancel: () => undefined });
-  const meter = new DiskMeter({ after });
+  const meter = new DiskMeter({ after }, sample);
   const pass = (ms: number): void => {
     for (let left = ms; left > 0; left -= limits.diskTickMs) due.shift()?.();
   };
@@ -26,9 +26,31 @@ test('one call that does not end is a hang, also while later calls end', () => {
   }
   assert.equal(meter.trouble, { state: 'hung', calls: 'reads' });
   end();
+  pass(2 * limits.slowDiskMs);
+  assert.is(meter.trouble?.state, 'slow', 'no call has shown a recovery');
+  lane.begin()();
   assert.is(meter.trouble?.state, 'slow');
   pass(limits.slowDiskMs);
   assert.equal([meter.trouble, due.length], [null, 0]);
+});
+
+test('slow reads that nobody repeats are sampled, until the samples are fast', async () => {
+  const samples: (() => void)[] = [];
+  const { meter, pass } = meterOf(() => new Promise((resolve) => samples.push(resolve)));
+  const end = meter.lane('reads', '/state').begin();
+  pass(limits.hungCallMs);
+  end();
+  const sampleFor = async (ms: number, eachMs: number): Promise<void> => {
+    for (let left = ms; left > 0; left -= eachMs) {
+      pass(eachMs);
+      for (const resolve of samples.splice(0)) resolve();
+      await Promise.resolve();
+    }
+  };
+  await sampleFor(2 * limits.untestedDiskMs, 2 * limits.slowCallMs);
+  assert.is(meter.trouble?.state, 'slow');
+  await sampleFor(2 * limits.slowDiskMs, limits.diskTickMs);
+  assert.is(meter.trouble, null);
 });
 
 for (const [name, eachMs, isLong, state] of [
@@ -60,7 +82,7 @@ for (const [name, read] of Object.entries(reads)) {
     const { meter, pass } = meterOf();
     const hung: Partial<KeyValueStore> = { get: never, getMany: never, iterate };
     hung.snapshot = () => ({ iterate, close: never });
-    read(withTimedReads(hung as KeyValueStore, meter));
+    read(withTimedReads(hung as KeyValueStore, meter, '/state'));
     pass(limits.hungCallMs);
     assert.equal(meter.trouble, { state: 'hung', calls: 'reads of tables' });
   });
