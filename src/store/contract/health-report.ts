@@ -13,6 +13,8 @@ export interface SingleReport {
   /** It takes no writes, or has lost keys. */
   readonly isFailed: boolean;
   readonly hasLostKeys?: boolean;
+  /** As a phrase; the caveats have it too. */
+  readonly slowDisk?: string;
   readonly findings: readonly string[];
   readonly caveats: readonly string[];
   readonly devices: readonly DeviceStatus[];

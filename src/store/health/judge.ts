@@ -63,9 +63,8 @@ function judgeSingle({
   const findings = [...report.findings, ...blobFindings(devices, values)];
   const verdict = verdictOf(isFailed || sumOfReports(values).status === 'FAILED', findings);
   const wording = worded(findings, (causes) => {
-    return verdict === 'healthy'
-      ? 'Healthy; every check passed.'
-      : `${capitalized(verdict)}: ${causes}`;
+    if (verdict !== 'healthy') return `${capitalized(verdict)}: ${causes}`;
+    return report.slowDisk ? `Healthy, but ${report.slowDisk}.` : 'Healthy; every check passed.';
   });
   const activities = repairActivities(values, []);
   const facts = { findings, caveats, devices, shards: values, ...(audit && { audit }) };

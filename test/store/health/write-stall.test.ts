@@ -98,6 +98,7 @@ test('a plain store names a log whose writes end late', async () => {
       await written;
     }
     assert.match(store.health().caveats.join(), 'its disk is slow: writes of the log end late');
+    assert.match(store.health().sentence, 'Healthy, but its disk is slow');
   } finally {
     await store.close();
     world.end();
