@@ -224,7 +224,7 @@ async function add(
   }
   const target = given.kind === 'open' ? given : await createTarget(running, given);
   const mismatches = await target.sortedTypes.mismatches(record);
-  // A field may have several types. An export as JSON, --as-is and --types state that a type is meant.
+  // A field may have several types. An export as JSON, --as-is and --types say that one is meant.
   const isMeant = isExport || context.settings.isOn('asIs');
   const wrong = mismatches.filter(
     ({ field, isStored }) => isStored && !isMeant && !types.typeOf(field),
