@@ -59,10 +59,7 @@ const bans: readonly Ban[] = [
   {
     pattern: /\bnew Error\(/g,
     say: '`new Error(`; raise a ThemisError with a code',
-    // Level's own errors keep the class that abstract-level gives them.
-    holds: (path) =>
-      inProduct(path) &&
-      !['src/runtime/base/errors.ts', 'src/api/level/coded-errors.ts'].includes(path),
+    holds: (path) => inProduct(path) && path !== 'src/runtime/base/errors.ts',
   },
   { pattern: /\bDate\.now\(|\bnew Date\(\)/g, say: 'wall time; use io’s Clock', holds: outsideIo },
   { pattern: /\bMath\.random\(/g, say: '`Math.random(`; use io’s Random', holds: outsideIo },
