@@ -197,7 +197,8 @@ export class ScanIterator {
   #begin(): void {
     const { signal, snapshot } = this.#scan;
     if (this.#closed !== null) throw closed();
-    if (this.#isBusy) throw busy();
+    // The close of the database does not reach an iterator that has read everything at once.
+    if (this.#isBusy) throw this.db.status === 'closing' ? closed() : busy();
     if (signal?.aborted === true) throw iteratorAborted(signal);
     snapshot?.ref();
     this.#isBusy = true;

@@ -505,6 +505,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   store.expiries.start();
   const polls = backend.timers.every(limits.healthPollMs, () => store.poll());
   undo.add(async () => polls.cancel());
+  checkpoint.followCompactions();
   const cleanup = new IdleCleanup({ backend, log: wal, rest: store.rest });
   undo.add(async () => cleanup.close());
   return store;

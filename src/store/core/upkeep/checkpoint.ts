@@ -203,8 +203,13 @@ export class Checkpoint {
   /** Called after each commit. */
   committed(): void {
     this.#commits++;
-    if (this.newest?.kind === 'links') this.#replaced?.watch();
+    this.followCompactions();
     this.#beginIfDue();
+  }
+
+  /** Also called after the open: the compactions that a close has put off need no commit. */
+  followCompactions(): void {
+    if (this.newest?.kind === 'links') this.#replaced?.watch();
   }
 
   /** Whether the state is sound, and the disk has room for a compaction that no write needs. */

@@ -1,7 +1,8 @@
 /**
  * Counts the bytes of the tables that compactions have replaced since a linked snapshot, which
- * keeps them on disk. LevelDB reports no compaction, so this polls its counter: from a commit on,
- * until neither commits nor compactions have come for a pause. The idle cleanup does the rest.
+ * keeps them on disk. LevelDB reports no compaction, so this polls its counter: from an open or a
+ * commit on, until neither commits nor compactions have come for a pause. The idle cleanup does the
+ * rest.
  */
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
@@ -26,7 +27,7 @@ export class ReplacedTables {
     this.#polled = polled;
   }
 
-  /** Called after each commit. */
+  /** Called at the open, and after each commit. */
   watch(): void {
     this.#quietMs = 0;
     if (!this.#isClosed) this.#polls ??= this.#timers.every(pollMs, () => this.#poll());

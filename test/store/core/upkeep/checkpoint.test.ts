@@ -331,8 +331,8 @@ test('links follow the compactions that replace a sixteenth of the state', async
       spaceLeft: () => ('spaceLeft' in row ? row.spaceLeft : GiB),
       write: async () => ({ kind, index: 2 + snapshots++, bytes }),
     });
-    checkpoint.committed();
-    // Compactions go on after the last commit.
+    checkpoint.followCompactions();
+    // Compactions go on after the last commit, and after an open.
     for (counter of row.counts) {
       clock.advance(limits.pauseMs / 2);
       await settled(steps);
