@@ -59,6 +59,7 @@ export class NodeRest {
         }),
       maySeal: () => this.#maySeal,
       replaceLog: (cleanUp) => this.#replaceLog(cleanUp),
+      rested: () => this.#shortenHistory(),
     });
   }
 
@@ -123,17 +124,20 @@ export class NodeRest {
   }
 
   async #replaceLog(cleanUp: () => Promise<number>): Promise<number> {
-    const { log, hosts } = this.#deps;
     const stateBytes = await cleanUp();
-    const groups = hosts.map(({ group }) => group);
+    const groups = this.#deps.hosts.map(({ group }) => group);
     if (!Number.isFinite(stateBytes) || this.#node === null) return stateBytes;
     // More would end the pause.
     await this.#releaseJournals(this.#node, groups, limits.pausedBytesMax / 4);
     await this.#whenSynced(this.#node);
-    this.#restedBytes = log.appendedBytes;
-    this.#fitHistory();
-    await log.trimHistory();
     return this.#stateBytes;
+  }
+
+  async #shortenHistory(): Promise<void> {
+    if (this.history.isKept || !this.#maySeal) return;
+    this.#restedBytes = this.#deps.log.appendedBytes;
+    this.#fitHistory();
+    await this.#deps.log.trimHistory();
   }
 
   get #stateBytes(): number {

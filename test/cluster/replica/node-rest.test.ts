@@ -98,6 +98,26 @@ testAddon('a pause in the writes does the same', async () => {
   await checkRecords(folder);
 });
 
+testAddon('a pause drops the history of a node whose log is short already', async () => {
+  const folder = temporaryFolder();
+  const { store, pause } = await loaded(folder);
+  const hasHistory = (node: number) =>
+    readdirSync(join(folder, `node-${node}`, 'log')).some((name) => name.endsWith('.old'));
+  for (const node of store.cluster.nodes) await node?.log.sealSegment();
+  await until('snapshots have replaced the segments', async () => {
+    for (const key of keys.slice(0, 8)) await store.put(Buffer.from(`other ${key}`), Buffer.of(1));
+    await store.takeSnapshot();
+    const logs = nodes.map((node) => logBytesOf(nodeFileSystem(), join(folder, `node-${node}`)));
+    return Math.max(...logs) < MiB;
+  });
+  assert.ok(nodes.every(hasHistory));
+  await until('the history is gone', () => {
+    pause();
+    return !nodes.some(hasHistory);
+  });
+  await store.close();
+});
+
 testAddon('a node keeps its log while a member is missing', async () => {
   const folder = temporaryFolder();
   const { store } = await loaded(folder);

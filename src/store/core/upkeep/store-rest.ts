@@ -40,6 +40,8 @@ export interface StoreRestDeps {
   readonly maySeal?: () => boolean;
   /** Step 3, around `cleanUp`, which is step 2. Both resolve with the size of the states. */
   readonly replaceLog: (cleanUp: () => Promise<number>) => Promise<number>;
+  /** Ends each cleanup that no write has interrupted, also one whose log was too short to seal. */
+  readonly rested?: () => Promise<void>;
 }
 
 /** The first two segments of a log are shorter together. */
@@ -99,17 +101,21 @@ export class StoreRest {
   }
 
   #afterLast(cleanUp: () => Promise<number>): Promise<number> {
-    const { log, replaceLog } = this.#deps;
     const cleaned = this.#last.then(async () => {
-      if (!(await this.#shouldSeal())) return cleanUp();
-      await log.sealSegment();
-      return replaceLog(async () => {
-        const stateBytes = await cleanUp();
-        return this.#hasRoom ? stateBytes : Number.POSITIVE_INFINITY;
-      });
+      const stateBytes = await ((await this.#shouldSeal()) ? this.#seal(cleanUp) : cleanUp());
+      if (Number.isFinite(stateBytes)) await this.#deps.rested?.();
+      return stateBytes;
     });
     this.#last = cleaned.catch(harmless('the caller awaits the same promise'));
     return cleaned;
+  }
+
+  async #seal(cleanUp: () => Promise<number>): Promise<number> {
+    await this.#deps.log.sealSegment();
+    return this.#deps.replaceLog(async () => {
+      const stateBytes = await cleanUp();
+      return this.#hasRoom ? stateBytes : Number.POSITIVE_INFINITY;
+    });
   }
 
   get #hasRoom(): boolean {
