@@ -1,4 +1,5 @@
 /** The pure rules of failover: refused fences, spares, slow disks, and the options of an agent. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { upkeepOf } from '../../../../src/cluster/member/directory/directory-upkeep.js';
@@ -21,6 +22,7 @@ import {
   type Topology,
 } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, must } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
 import { answersOf, clusterOf, seenBy, withNodes } from './views.js';
 
 const recordOf = ({ nodes }: Topology, node: number) => must(nodes[node - 1], 'a node');
@@ -118,7 +120,10 @@ test('a disk is slow when all its writes are, and its node passes the lead to fa
     assert.is(stateAfter([900, 900, 900], isBusy), 'ok');
     assert.is(stateAfter(repeated(20, [400, ...repeated(60, [2])]), isBusy), 'ok');
   }
-  assert.is(stateAfter(repeated(14, [150]), false, 10_000), 'ok');
+  const slowWrites = repeated(14, [150]);
+  assert.is(stateAfter(slowWrites, false, limits.slowDiskMs), 'slow', 'no write has been fast');
+  assert.is(stateAfter([...slowWrites, 2], false, limits.slowDiskMs), 'ok');
+  assert.is(stateAfter(slowWrites, false, limits.untestedDiskMs), 'ok');
   assert.is(stateAfter(repeated(14, [150]), true, 0, 100), 'ok', 'the processor is busy');
   assert.is(stateAfter([1], true, 1_000), 'hung');
   const slow = { isSlow: true };
