@@ -13,12 +13,10 @@ export async function* watchAnswers(
   signal: AbortSignal,
   followLeaders: (lost: () => void) => () => void,
 ): ReturnType<ShardingHandlers['watch']> {
-  const largeBytesMax = keysOnly ? undefined : limits.valueBytesMax;
-  let stream = open({ position: since === '' ? undefined : since, largeBytesMax });
-  // While the client lags, the buffer of the stream is memory that nothing counts. So the stream is
-  // closed then, and opened again at its position.
-  let state: 'reading' | 'sending' | 'lagging' = 'reading';
-  let isLost = false;
+  const stream = open({
+    position: since === '' ? undefined : since,
+    largeBytesMax: keysOnly ? undefined : limits.valueBytesMax,
+  });
   signal.addEventListener('abort', () => stream.close());
   const woken = new Waiters();
   // The position is read in a timer, when no commit is between `next` and this loop. Otherwise a
@@ -26,14 +24,11 @@ export async function* watchAnswers(
   let quiet: string | undefined;
   const timer = timers.every(limits.watchProgressMs, () => {
     quiet = stream.position;
-    if (state === 'sending') {
-      state = 'lagging';
-      stream.close();
-    }
     woken.wake();
   });
+  let why = 'This node stops';
   const unfollow = followLeaders(() => {
-    isLost = true;
+    why = 'This node reaches no leader of a watched shard';
     stream.close();
   });
   try {
@@ -57,13 +52,8 @@ export async function* watchAnswers(
       const commit = await next;
       if (commit === null) break;
       position = commit.position;
-      state = 'sending';
       yield answerOf(commit, keysOnly === true);
-      if (state !== 'sending' && !isLost && !signal.aborted)
-        stream = open({ position, largeBytesMax });
-      [state, quiet] = ['reading', undefined];
     }
-    const why = isLost ? 'This node reaches no leader of a watched shard' : 'This node stops';
     throw new ThemisError('THEMIS_UNAVAILABLE', `${why}; go on watching at another node.`);
   } finally {
     unfollow();

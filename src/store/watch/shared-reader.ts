@@ -12,9 +12,9 @@ import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.js';
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { type TimerHandle, throughOutages } from '../../runtime/io/index.js';
 import type { Runs } from '../../storage/state/index.js';
-import { BlobReference } from '../../storage/state/index.js';
 import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
 import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
+import { SharedChanges } from './shared-changes.js';
 import { SpanIndex } from './span-index.js';
 import type { RawChange, Subscription } from './subscription.js';
 import { notInPast } from './watch-position.js';
@@ -46,6 +46,7 @@ export class SharedReader {
   readonly #shard: number;
   readonly #members = new Map<Subscription, ReaderMember>();
   readonly #index = new SpanIndex<Subscription>();
+  readonly #changes = new SharedChanges();
   /** Changes of spans that were not yet sent to the follower: new members, and removed numbers. */
   #unsent = new Set<Subscription>();
   #removed: number[] = [];
@@ -141,6 +142,7 @@ export class SharedReader {
       if (since < this.#checks) this.#drop(subscription);
     }
     this.#checks++;
+    this.#changes.prune();
     if (this.#members.size === 0) this.close();
   }
 
@@ -297,7 +299,7 @@ export class SharedReader {
         let copy: RawChange | null = null;
         this.#index.find(name, (subscription) => {
           if (!isServed(subscription)) return;
-          copy ??= copyOf(change);
+          copy ??= this.#changes.copyOf(change, version, name);
           if (subscription.add(version, name, copy)) given.add(subscription);
         });
       }
@@ -319,13 +321,4 @@ function leaderBehind(): ThemisError {
 
 function isDoubtful(change: LoggedChange): boolean {
   return change.kind === 'expire' && !change.isCertain;
-}
-
-/** A view would keep the whole page in memory. */
-function copyOf(change: LoggedChange): RawChange {
-  const key = Buffer.from(change.key);
-  if (change.kind === 'put') return { type: 'put', key, value: Buffer.from(change.value) };
-  if (change.kind !== 'large') return { type: 'del', key };
-  const large = new BlobReference(Buffer.from(change.manifest));
-  return { type: 'put', key, value: undefined, large };
 }

@@ -44,28 +44,6 @@ test('a position is sent when it has advanced, and never ahead of a commit', asy
   await iterator.return?.();
 });
 
-test('a watch whose client lags closes its stream, and goes on at its position', async () => {
-  const clock = new ManualClock();
-  const calls: string[] = [];
-  const open = ({ position: since = '0' }: { position?: string | undefined }): CommitStream => {
-    let version = Number(since);
-    calls.push(`open ${since}`);
-    return {
-      position: undefined,
-      whenStarted: async () => undefined,
-      next: async () => ({ position: `${++version}`, version, changes: [] }),
-      close: () => void calls.push('close'),
-    };
-  };
-  const answers = watchAnswers(open, { since: '' }, memoryTimers(clock), signal, () => () => {});
-  for await (const { version } of answers) {
-    calls.push(`sent ${version}`);
-    if (version === 2) clock.advance(limits.watchProgressMs);
-    if (version === 3) break;
-  }
-  assert.equal(calls, ['open 0', 'sent 1', 'sent 2', 'close', 'open 2', 'sent 3', 'close']);
-});
-
 test('a watch ends when a leader of its shards stays silent, and no other watch does', async () => {
   const clock = new ManualClock();
   const timers = memoryTimers(clock);

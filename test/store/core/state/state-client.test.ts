@@ -78,7 +78,7 @@ test('a loop without progress is a hung disk, unless it lacks space or is closed
   control.reset(0, 10);
   const client = new StateClient(control, driver, 10, unheard, null, disk.lane('writes'));
   const later = () => {
-    const ticks = (limits.hungCallMs + limits.slowDiskMs) / limits.diskTickMs;
+    const ticks = (limits.hungCallMs + limits.untestedDiskMs) / limits.diskTickMs;
     for (let tick = 0; tick < ticks; tick++) clock.advance(limits.diskTickMs);
     return disk.trouble?.state ?? 'ok';
   };

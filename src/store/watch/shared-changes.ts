@@ -1,0 +1,41 @@
+/**
+ * Copies changes out of their pages, since a view would keep its whole page in memory. Watches that
+ * lag read the same commits one after another, so a long value is copied once while any holds it.
+ */
+import { compareBytes, KiB } from '../../runtime/base/index.js';
+import { BlobReference } from '../../storage/state/index.js';
+import type { LoggedChange } from './change-page.js';
+import type { RawChange } from './subscription.js';
+
+/** For shorter values, the weak references would cost every watch more than they save. */
+const sharedBytesMin = 16 * KiB;
+
+export class SharedChanges {
+  readonly #copies = new Map<string, WeakRef<RawChange>>();
+
+  /** `name` is that of the key. */
+  copyOf(change: LoggedChange, version: number, name: string): RawChange {
+    if (change.kind !== 'put' || change.value.length < sharedBytesMin) return copyOf(change);
+    const id = `${version} ${name}`;
+    const known = this.#copies.get(id)?.deref();
+    // A commit may write a key twice.
+    if (known?.type === 'put' && known.value && compareBytes(known.value, change.value) === 0)
+      return known;
+    const copy = copyOf(change);
+    this.#copies.set(id, new WeakRef(copy));
+    return copy;
+  }
+
+  /** Forgets the changes that no watch holds. */
+  prune(): void {
+    for (const [id, copy] of this.#copies) if (copy.deref() === undefined) this.#copies.delete(id);
+  }
+}
+
+function copyOf(change: LoggedChange): RawChange {
+  const key = Buffer.from(change.key);
+  if (change.kind === 'put') return { type: 'put', key, value: Buffer.from(change.value) };
+  if (change.kind !== 'large') return { type: 'del', key };
+  const large = new BlobReference(Buffer.from(change.manifest));
+  return { type: 'put', key, value: undefined, large };
+}
