@@ -27,12 +27,12 @@ export const historyBugs: readonly PlantedBug[] = [
     expects: 'a close leaves the log of a watched store',
   },
   {
-    name: 'a node that rejoins empty keeps no history for a watch',
+    name: 'the mark of a watch does not reach the other nodes',
     file: 'src/cluster/member/start/node-process.js',
     find: 'other.vitals?.isUnwatched !== true',
     replace: 'false',
     test: 'test/cluster/replica/node-rest.test.js',
-    expects: 'the mark of a watch keeps the logs',
+    expects: 'the first watch marks its leader',
   },
   {
     name: 'a sync of the state leaves its memtable in memory',

@@ -78,6 +78,9 @@ export class ClusterStore extends RoutedStore {
     this.cluster = cluster;
     this.archive = deps.archive;
     this.#deps = deps;
+    // A node may have rejoined empty, or been stopped at the first watch.
+    const isWatched = this.#histories.some((history) => history.isWatched);
+    if (isWatched && !deps.options.readOnly) void this.history.markWatched();
   }
 
   /** The mark is durable once one node has it: a node that hangs must not hold up a watch. */
