@@ -6,7 +6,7 @@ import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.js
 import { must } from '../../src/runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../src/runtime/config/index.js';
 import { nodeTimers } from '../../src/runtime/io/index.js';
-import { openStore } from '../../src/store/core/open-store.js';
+import { openStore } from '../../src/store/core/plain/open-store.js';
 import { SlowNetwork } from './slow-network.js';
 
 export const settings = ['three replicas', 'one dead', 'one slow', 'one voter'] as const;

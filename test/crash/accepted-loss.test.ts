@@ -11,7 +11,7 @@ import { validateOptions } from '../../src/runtime/config/index.js';
 import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
 import type { Backend } from '../../src/store/core/backend/backend.js';
 import { createNodeBackend } from '../../src/store/core/backend/backend-node.js';
-import { openStoreOn } from '../../src/store/core/open-store.js';
+import { openStoreOn } from '../../src/store/core/plain/open-store.js';
 import { useTinyTables } from '../fixtures/tiny-tables.js';
 import { type Fault, inject, keys, options, type SoundStore, soundStore } from './fault-pairs.js';
 import { copyOf, keyAt, valueAt } from './large-state.js';

@@ -13,7 +13,7 @@ import { limits, validateOptions } from '../../src/runtime/config/index.js';
 import { nodeTimers, seededRandom, unlessRefused } from '../../src/runtime/io/index.js';
 import type { Backend } from '../../src/store/core/backend/backend.js';
 import { createNodeBackend } from '../../src/store/core/backend/backend-node.js';
-import { openStoreOn } from '../../src/store/core/open-store.js';
+import { openStoreOn } from '../../src/store/core/plain/open-store.js';
 import { FaultyFileSystem } from '../doubles/index.js';
 import { testAddon } from '../fixtures/addon.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';

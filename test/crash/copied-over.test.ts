@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assert as check, isThemisError } from '../../src/runtime/base/index.js';
 import { userRange } from '../../src/storage/state/index.js';
-import type { PlainStore } from '../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
 import {
   bytesOf,

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must, ThemisError } from '../../src/runtime/base/index.js';
 import { floorOf, userRange, versionFloorKey } from '../../src/storage/state/index.js';
-import type { PlainStore } from '../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
 import { ManualClock } from '../doubles/index.js';
 import {
   bytesOf,

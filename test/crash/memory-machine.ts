@@ -11,8 +11,8 @@ import {
   createMemoryBackend,
   type MemoryBackend,
 } from '../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../src/store/core/open-store.js';
-import type { PlainStore } from '../../src/store/core/plain-store.js';
+import { openStoreOn } from '../../src/store/core/plain/open-store.js';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
 import {
   type CrashChoice,
   ManualClock,

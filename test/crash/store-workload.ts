@@ -7,7 +7,7 @@
 import { assert, isThemisError, type ThemisError } from '../../src/runtime/base/index.js';
 import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import { userRange } from '../../src/storage/state/index.js';
-import type { PlainStore } from '../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
 import {
   bytesOf,
   contentsOf,

@@ -6,8 +6,8 @@ import { nodeFileSystem } from '../../src/runtime/io/index.js';
 import { levelStores } from '../../src/storage/state/index.js';
 import { toStoredKey } from '../../src/storage/state/records/state-key.js';
 import { linkedPaths, tableDeps } from '../../src/storage/tables/index.js';
-import { type AuditPosition, auditStep } from '../../src/store/core/state/audit-step.js';
-import { pruneAll, takeSnapshot } from '../../src/store/core/state/snapshot-tasks.js';
+import { type AuditPosition, auditStep } from '../../src/store/core/state-files/audit-step.js';
+import { pruneAll, takeSnapshot } from '../../src/store/core/state-files/snapshot-tasks.js';
 import { keyAt } from './large-state.js';
 import type { Operation } from './table-costs.js';
 

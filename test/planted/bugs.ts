@@ -41,11 +41,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a leader does not poll its log at a follower's answer",
-    file: 'src/cluster/replica/shards/replica-node.js',
+    file: 'src/cluster/replica/driver/replica-node.js',
     find: `if (this.isRunning)
                 log.poll();`,
     replace: ``,
-    test: 'test/cluster/replica/shards/replica-node.test.js',
+    test: 'test/cluster/replica/driver/replica-node.test.js',
     expects: 'a leader with one follower commits at its answer',
   },
   {
@@ -75,7 +75,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a put is acknowledged before it is written',
-    file: 'src/store/core/committer.js',
+    file: 'src/store/core/commit/committer.js',
     find: `this.pending.add(at, index);
         return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));`,
     replace: `this.pending.add(at, index);
@@ -85,7 +85,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a batch is proposed in pieces',
-    file: 'src/store/core/committer.js',
+    file: 'src/store/core/commit/committer.js',
     find: `return this.#waitWith(operations, bytes, number);
         const index = this.#propose(operations, bytes, offset, number);`,
     replace: `return this.#waitWith(operations, bytes, number);
@@ -218,7 +218,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read sees writes that are not acknowledged',
-    file: 'src/store/core/store.js',
+    file: 'src/store/core/shard/store.js',
     find: `getSync(key, version = this.#deps.log.committedIndex)`,
     replace: `getSync(key, version = this.#deps.log.proposedIndex)`,
     test: memory,
@@ -282,7 +282,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the folder is not locked',
-    file: 'src/store/core/open-store.js',
+    file: 'src/store/core/plain/open-store.js',
     find: `undo.add(await backend.lock(directory).catch((error) => adviseSharing(error, options)));`,
     replace: '',
     test: memory,
@@ -553,7 +553,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read sees what is not committed yet',
-    file: 'src/store/core/store.js',
+    file: 'src/store/core/shard/store.js',
     find: 'this.reader.getString(key, version)',
     replace: 'this.reader.getString(key, version + 1000)',
     test: clientKills,
@@ -569,7 +569,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a synchronous read lags behind what is committed',
-    file: 'src/store/core/store.js',
+    file: 'src/store/core/shard/store.js',
     find: `getSync(key, version = this.#deps.log.committedIndex) {`,
     replace: `getSync(key, version = Math.max(0, this.#deps.log.committedIndex - 3)) {`,
     test: clientKills,
@@ -577,7 +577,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write is acknowledged before the log has it',
-    file: 'src/store/core/committer.js',
+    file: 'src/store/core/commit/committer.js',
     find: `return this.#waitWith(operations, bytes, number);
         const index = this.#propose(operations, bytes, offset, number);`,
     replace: `return this.#waitWith(operations, bytes, number);
@@ -588,15 +588,15 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a new leader serves before its state has all that is committed',
-    file: 'src/cluster/replica/shards/shard-replica.js',
+    file: 'src/cluster/replica/shard/shard-replica.js',
     find: 'await state.client.tryToApply(committedIndex);',
     replace: 'true;',
-    test: 'test/cluster/replica/shards/state-failures.test.js',
+    test: 'test/cluster/replica/repair/state-failures.test.js',
     expects: 'a new leader serves only when',
   },
   {
     name: 'a new leader forgets the gate of a restore',
-    file: 'src/cluster/replica/shards/shard-territory.js',
+    file: 'src/cluster/replica/shard/shard-territory.js',
     find: 'committer.restoreGates = gates;',
     replace: 'committer.restoreGates = new Set();',
     test: 'test/store/backup/fill-store.test.js',
@@ -604,40 +604,40 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a deposed leader keeps in its ring what was not committed',
-    file: 'src/cluster/replica/shards/shard-log.js',
+    file: 'src/cluster/replica/apply/shard-log.js',
     find: 'this.#ring.rewind(this.#committedPosition);',
     replace: '',
-    test: 'test/cluster/replica/shards/shard-log.test.js',
+    test: 'test/cluster/replica/apply/shard-log.test.js',
     expects: 'lost leadership takes the ring back',
   },
   {
     name: 'a write that is in the log is written again',
-    file: 'src/cluster/replica/shards/write-sessions.js',
+    file: 'src/cluster/replica/shard/write-sessions.js',
     find: `if (sequence <= attached.sequence)
             return attached.written;
         if (after !== attached.sequence)`,
     replace: `if (after > attached.sequence)`,
-    test: 'test/cluster/replica/shards/write-sessions.test.js',
+    test: 'test/cluster/replica/shard/write-sessions.test.js',
     expects: 'a number that is in the log is answered with it',
   },
   {
     name: 'a write is applied twice after a change of leaders',
-    file: 'src/cluster/replica/shards/write-sessions.js',
+    file: 'src/cluster/replica/shard/write-sessions.js',
     find: `const session = this.#table.get(client);
         if`,
     replace: `const known = this.#table.get(client);
         const session = known && { sequence: 0 };
         if`,
-    test: 'test/cluster/replica/shards/replica-service.test.js',
+    test: 'test/cluster/replica/service/replica-service.test.js',
     expects: 'a session goes on at the next leader, which knows what was written',
   },
   {
     name: 'a replica serves a state that a quorum does not have',
-    file: 'src/cluster/replica/shards/replica-host.js',
+    file: 'src/cluster/replica/supervisor/replica-host.js',
     find: `this.#failure.diverged(index);
         this.#stopServing();`,
     replace: '',
-    test: 'test/cluster/replica/shards/replica-snapshots.test.js',
+    test: 'test/cluster/replica/apply/replica-snapshots.test.js',
     expects: 'a record that LevelDB lost is back',
   },
   {
@@ -666,11 +666,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'reads do not ask whether the leader leads still',
-    file: 'src/cluster/replica/shards/replica-service.js',
+    file: 'src/cluster/replica/service/replica-service.js',
     find: `await replica.confirm();
             if (!replica.barriers.isCommitting(`,
     replace: 'if (!replica.barriers.isCommitting(',
-    test: 'test/cluster/replica/shards/replica-service.test.js',
+    test: 'test/cluster/replica/service/replica-service.test.js',
     expects: 'a read asks the leader whether it leads still',
   },
 ];

@@ -48,7 +48,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a client takes a write for done that the next leader lacks',
-    file: 'src/cluster/router/session-writer.js',
+    file: 'src/cluster/router/routes/session-writer.js',
     find: 'if (write.sequence !== 0 && write.sequence <= newest)',
     replace: 'if (write.sequence !== 0 && write.sequence <= newest + 1)',
     words: 'leader-isolated --workloads registers',
@@ -109,7 +109,7 @@ const durability: readonly ChaosBug[] = [
 const transactions: readonly ChaosBug[] = [
   {
     name: 'chaos: a silent witness counts as a vote',
-    file: 'src/cluster/router/witnessed-reads.js',
+    file: 'src/cluster/router/reads/witnessed-reads.js',
     find: 'if (voter === undefined || answer === null)',
     replace: 'if (answer === null) return true; if (voter === undefined)',
     words: 'deposed-leader-read --workloads registers',
@@ -125,7 +125,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a transaction whose answer was lost runs again',
-    file: 'src/cluster/router/commit-outcome.js',
+    file: 'src/cluster/router/transactions/commit-outcome.js',
     find: 'return outcome.failure;',
     replace: 'return outcome.failure ?? notWritten(error);',
     words: 'connection-resets --workloads counters',
@@ -157,7 +157,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a leader reads without confirming that it leads',
-    file: 'src/cluster/replica/shards/shard-replica.js',
+    file: 'src/cluster/replica/shard/shard-replica.js',
     find: 'node.readIndex(group).then(resolve, reject);',
     replace: 'resolve(this.log.committedIndex);',
     words: 'deposed-leader-read',
@@ -165,7 +165,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a plain put ignores locks',
-    file: 'src/store/core/committer.js',
+    file: 'src/store/core/commit/committer.js',
     find: 'this.#parked.mustWait(operations, number?.client)',
     replace: 'false',
     words: 'no-faults',
@@ -235,7 +235,7 @@ const watch: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a watch since a snapshot begins at its call',
-    file: 'src/cluster/router/routed-changes.js',
+    file: 'src/cluster/router/watch/routed-changes.js',
     find: 'return this.#startAt(snapshot, listeners);',
     replace: ';',
     words: 'no-faults',
@@ -289,7 +289,7 @@ const expiry: readonly ChaosBug[] = [
 const replicas: readonly ChaosBug[] = [
   {
     name: 'chaos: a follower skips long commands',
-    file: 'src/cluster/replica/shards/shard-log.js',
+    file: 'src/cluster/replica/apply/shard-log.js',
     find: 'const isCommand = kind === entryKinds.command;',
     replace: 'const isCommand = kind === entryKinds.command && payload.length < 65536;',
     words: 'no-faults',
@@ -397,7 +397,7 @@ const windows: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a split does not wait for open commits',
-    file: 'src/cluster/replica/shards/shard-territory.js',
+    file: 'src/cluster/replica/shard/shard-territory.js',
     find: 'while (!this.#isQuiet)',
     replace: 'while (false)',
     words: 'split-in-commit',
@@ -451,7 +451,7 @@ const readShards: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a commit in one round does not validate a shard that it only read',
-    file: 'src/cluster/router/one-round-commit.js',
+    file: 'src/cluster/router/transactions/one-round-commit.js',
     find: 'unchangedCheck(shard, reads)();',
     replace: 'if (operations.length > 0) unchangedCheck(shard, reads)();',
     words: 'no-faults --workloads skew',

@@ -1,9 +1,9 @@
 /** Bugs in the commands that leaders decide. */
 import type { Edit, PlantedBug } from './run-planted.js';
 
-const leader = 'src/cluster/replica/shards/leader-commands.js';
-const shard = 'src/store/core/shard-commands.js';
-const sender = 'src/cluster/router/command-sender.js';
+const leader = 'src/cluster/replica/shard/leader-commands.js';
+const shard = 'src/store/core/shard/shard-commands.js';
+const sender = 'src/cluster/router/routes/command-sender.js';
 const test = 'test/simulation/nodes/commands.test.js';
 
 /** A command whose answer is lost is sent again, also if the log has it. */
@@ -94,7 +94,7 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'merged commands take no turn after a conflict',
-    file: 'src/cluster/router/merged-commands.js',
+    file: 'src/cluster/router/transactions/merged-commands.js',
     find: 'this.#turnsLeft = groupsWithTurns;',
     replace: ';',
     test,

@@ -2,13 +2,13 @@
 import type { PlantedBug } from './run-planted.js';
 
 const commits = 'test/simulation/nodes/big-commits.test.js';
-const references = 'test/cluster/replica/shards/prepared-writes.test.js';
+const references = 'test/cluster/replica/apply/prepared-writes.test.js';
 const readers = 'test/simulation/nodes/stalled-readers.test.js';
 
 export const commitBugs: readonly PlantedBug[] = [
   {
     name: 'a leader refers to a prepare that the next leader may have replaced',
-    file: 'src/cluster/replica/shards/prepared-writes.js',
+    file: 'src/cluster/replica/apply/prepared-writes.js',
     find: 'this.#proposed.clear();',
     replace: '',
     test: references,
@@ -16,7 +16,7 @@ export const commitBugs: readonly PlantedBug[] = [
   },
   {
     name: 'history skips a commit whose prepare is gone',
-    file: 'src/cluster/replica/shards/group-changes.js',
+    file: 'src/cluster/replica/apply/group-changes.js',
     find: 'throw changesGone(after, version);',
     replace: 'continue;',
     test: references,
@@ -24,7 +24,7 @@ export const commitBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a follower keeps the records of one short command for the next',
-    file: 'src/cluster/replica/shards/prepared-writes.js',
+    file: 'src/cluster/replica/apply/prepared-writes.js',
     find: 'this.#stored = null;',
     replace: '',
     test: references,
@@ -40,7 +40,7 @@ export const commitBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a log gets a short command before its superblock has the new version',
-    file: 'src/cluster/replica/shards/journal-queue.js',
+    file: 'src/cluster/replica/driver/journal-queue.js',
     find: 'this.#options.hasShortCommand?.(record.block) !== true',
     replace: 'true',
     test: commits,

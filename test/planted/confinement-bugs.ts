@@ -1,8 +1,8 @@
 /** Bugs in the check of clients that are confined to sublevels. */
 import type { PlantedBug } from './run-planted.js';
 
-const calls = 'src/network/session/confined-calls.js';
-const targets = 'src/network/session/confined-targets.js';
+const calls = 'src/network/session/access/confined-calls.js';
+const targets = 'src/network/session/access/confined-targets.js';
 const test = 'test/network/confinement/hand-made-calls.test.js';
 
 export const confinementBugs: readonly PlantedBug[] = [
@@ -24,7 +24,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read of a session reserves no memory for its answer',
-    file: 'src/network/session/served-node.js',
+    file: 'src/network/session/node-server/served-node.js',
     find: `!row.readsValues`,
     replace: `true`,
     test: 'test/api/server/shared-resources.test.js',
@@ -32,15 +32,15 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a node stores a lease whose waiters lack their times',
-    file: 'src/network/session/client-writes.js',
+    file: 'src/network/session/access/client-writes.js',
     find: `hasFields({ id: isText, leftMs })`,
     replace: `hasFields({})`,
-    test: 'test/network/session/client-writes.test.js',
+    test: 'test/network/session/access/client-writes.test.js',
     expects: 'a lease: a client writes its true form, and no junk',
   },
   {
     name: 'a node stores any reserved key of a client',
-    file: 'src/network/session/client-writes.js',
+    file: 'src/network/session/access/client-writes.js',
     find: `!bytes.includes(reservedKeysStart)`,
     replace: `true`,
     test: 'test/simulation/nodes/careless-client.test.js',
@@ -64,7 +64,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a range without cursors skips the filter of a confined client',
-    file: 'src/network/session/served-shard.js',
+    file: 'src/network/session/node-server/served-shard.js',
     find: `calls.sendable(whole.entries)`,
     replace: `whole.entries`,
     test,
@@ -72,7 +72,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader writes a key of another shard',
-    file: 'src/cluster/replica/shards/shard-territory.js',
+    file: 'src/cluster/replica/shard/shard-territory.js',
     find: `map.ownerOf(slot) !== shard`,
     replace: `false`,
     test,
@@ -80,7 +80,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a relay passes a confined client on as a node',
-    file: 'src/network/session/served-node.js',
+    file: 'src/network/session/node-server/served-node.js',
     find: `openPeer(node, guard.confined?.confinement.identity)`,
     replace: `openPeer(node)`,
     test,
@@ -112,7 +112,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a confined client names a large value in two writes',
-    file: 'src/network/session/confined-namings.js',
+    file: 'src/network/session/access/confined-namings.js',
     find: `known.write === write`,
     replace: `true`,
     test,
@@ -120,7 +120,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a part is accepted although its last write will be refused',
-    file: 'src/store/core/store-shard.js',
+    file: 'src/store/core/shard/store-shard.js',
     find: `checkPartLimits(operations);`,
     replace: ``,
     test,

@@ -62,7 +62,7 @@ export const copyBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a cluster that was put back continues its run',
-    file: 'src/cluster/replica/shards/leader-runs.js',
+    file: 'src/cluster/replica/shard/leader-runs.js',
     find: 'Number(leader) >= this.#firstBallot',
     replace: 'true',
     test: 'test/cluster/member/put-back.test.js',

@@ -27,7 +27,7 @@ export const engineBugs: readonly SimulatedBug[] = [
     edits: [
       baseInMemory,
       {
-        file: 'src/cluster/replica/shards/replica-node.js',
+        file: 'src/cluster/replica/driver/replica-node.js',
         find: 'hosted.continuesSnapshot',
         replace: 'true',
       },
@@ -47,7 +47,7 @@ export const engineBugs: readonly SimulatedBug[] = [
   ),
   bug(
     'a write that the next leader does not have is taken for written',
-    'src/cluster/router/session-writer.js',
+    'src/cluster/router/routes/session-writer.js',
     `if (write.sequence !== 0 && write.sequence <= newest)`,
     `if (write.sequence !== 0 && write.sequence <= newest + 1)`,
   ),
@@ -65,19 +65,19 @@ export const engineBugs: readonly SimulatedBug[] = [
   },
   bug(
     'a snapshot is said to be in use before it is',
-    'src/cluster/replica/shards/snapshot-receiver.js',
+    'src/cluster/replica/repair/snapshot-receiver.js',
     `if (index <= heldIndex())`,
     `if (index <= heldIndex() || bytes.length > 0)`,
   ),
   bug(
     'a state is left as it is when a snapshot is installed',
-    'src/cluster/replica/shards/replica-host.js',
+    'src/cluster/replica/supervisor/replica-host.js',
     `this.#prepared = await prepare(backend, setting, logStart);`,
     ``,
   ),
   bug(
     'a follower applies a command as if it were empty',
-    'src/cluster/replica/shards/shard-log.js',
+    'src/cluster/replica/apply/shard-log.js',
     `const isCommand = kind === entryKinds.command;`,
     `const isCommand = kind === entryKinds.command && (this.#ballot !== 0 || index % 40 > 0);`,
   ),

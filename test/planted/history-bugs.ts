@@ -44,7 +44,7 @@ export const historyBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the replay of a lost memtable drops the values of snapshots',
-    file: 'src/store/core/state/state-rebuild.js',
+    file: 'src/store/core/recovery/state-rebuild.js',
     find: 'of order.versions',
     replace: 'of []',
     test: 'test/crash/lost-memtable.test.js',

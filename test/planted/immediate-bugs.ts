@@ -1,7 +1,7 @@
 /** Bugs in the writes that are checked and proposed within one tick. */
 import type { PlantedBug } from './run-planted.js';
 
-const file = 'src/store/core/immediate-writer.js';
+const file = 'src/store/core/plain/immediate-writer.js';
 const test = 'test/api/database/immediate-writes.test.js';
 const history = { test, expects: 'are serializable together' };
 const collision = { test, expects: 'even below another key with its hash' };

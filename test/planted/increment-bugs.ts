@@ -46,7 +46,7 @@ export const incrementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'increment: the next owner repeats one whose answer was lost',
-    file: 'src/network/session/shared-link.js',
+    file: 'src/network/session/store-client/shared-link.js',
     find: 'steps.concat(receipt)',
     replace: 'steps',
     test: 'test/network/session/takeover.test.js',

@@ -25,10 +25,10 @@ export const invariantBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a transfer keeps its timer while it reads a part',
-    file: 'src/cluster/replica/shards/snapshot-sender.js',
+    file: 'src/cluster/replica/repair/snapshot-sender.js',
     find: 'sending.timer = null;',
     replace: '',
-    test: 'test/cluster/replica/shards/snapshot-receiver.test.js',
+    test: 'test/cluster/replica/repair/snapshot-receiver.test.js',
     expects: 'a snapshot arrives in parts',
   },
   {

@@ -6,7 +6,7 @@ const test = 'test/api/client/moments.test.js';
 export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'shards do not pause for a snapshot',
-    file: 'src/cluster/router/cut-taker.js',
+    file: 'src/cluster/router/cuts/cut-taker.js',
     find: `this.#deps.form === 'embedded'`,
     replace: `true`,
     test,
@@ -14,15 +14,15 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a shard acknowledges writes while it pauses',
-    file: 'src/cluster/replica/shards/shard-log.js',
+    file: 'src/cluster/replica/apply/shard-log.js',
     find: `pause === undefined ? end : Math.min(end, pause.index)`,
     replace: `end`,
-    test: 'test/cluster/replica/shards/shard-log.test.js',
+    test: 'test/cluster/replica/apply/shard-log.test.js',
     expects: 'a pause holds back what is committed behind it',
   },
   {
     name: 'a snapshot lacks what a transaction has not written in each shard',
-    file: 'src/cluster/router/paused-shards.js',
+    file: 'src/cluster/router/cuts/paused-shards.js',
     find: `all.some(({ hasTransactions }) => hasTransactions)`,
     replace: `false`,
     test,
@@ -30,7 +30,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that was written after the version of its caller',
-    file: 'src/cluster/replica/shards/range-reads.js',
+    file: 'src/cluster/replica/service/range-reads.js',
     find: `recentWrites.isUnchanged(since.version, reads)`,
     replace: `true`,
     test,
@@ -38,7 +38,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that a transaction has locked',
-    file: 'src/cluster/replica/shards/range-reads.js',
+    file: 'src/cluster/replica/service/range-reads.js',
     find: `barriers.isCommittingIn(request.range)`,
     replace: `false`,
     test,
@@ -46,7 +46,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a get does not wait for the writes that a cut has',
-    file: 'src/cluster/replica/shards/read-barriers.js',
+    file: 'src/cluster/replica/shard/read-barriers.js',
     find: `this.#store.horizon.raise(pause.index);`,
     replace: ``,
     test,

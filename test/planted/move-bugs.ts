@@ -2,7 +2,7 @@
 import type { PlantedBug } from './run-planted.js';
 
 const test = 'test/simulation/nodes/moved-readers.test.js';
-const file = 'src/cluster/router/cut-mover.js';
+const file = 'src/cluster/router/cuts/cut-mover.js';
 
 export const moveBugs: readonly PlantedBug[] = [
   {

@@ -32,18 +32,18 @@ export const orderBugs: readonly PlantedBug[] = [
   },
   {
     name: 'turns: the owner of a folder lets a first attempt disturb the turn of another process',
-    file: 'src/network/session/served-leaders.js',
+    file: 'src/network/session/store-server/served-leaders.js',
     find: 'hasTurn || queues.isEmpty',
     replace: 'true',
-    test: 'test/network/session/served-leaders.test.js',
+    test: 'test/network/session/store-server/served-leaders.test.js',
     expects: 'a first attempt lets the turn of another process end',
   },
   {
     name: 'the owner of a folder confirms a read of a write that is not durable',
-    file: 'src/store/core/plain-leader.js',
+    file: 'src/store/core/plain/plain-leader.js',
     find: 'tracked?.version ?? 0',
     replace: '0',
-    test: 'test/network/session/served-leaders.test.js',
+    test: 'test/network/session/store-server/served-leaders.test.js',
     expects: 'a transaction that only reads ends the wait of the commit it saw',
   },
   {
@@ -51,7 +51,7 @@ export const orderBugs: readonly PlantedBug[] = [
     file: 'src/protocols/transaction/remote-validation.js',
     find: 'recentWrites.isUnchanged(tracked.version, tracked)',
     replace: 'true',
-    test: 'test/network/session/served-leaders.test.js',
+    test: 'test/network/session/store-server/served-leaders.test.js',
     expects: 'transactions on a busy key run twice at most, and share syncs',
   },
 ];

@@ -12,7 +12,7 @@ function bug(
 }
 
 const oneRound = {
-  file: 'src/cluster/router/one-round-commit.js',
+  file: 'src/cluster/router/transactions/one-round-commit.js',
   test: 'test/simulation/nodes/one-round.test.js',
 };
 

@@ -67,7 +67,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a cursor takes no snapshot before the next commit',
-    file: 'src/store/core/store.js',
+    file: 'src/store/core/shard/store.js',
     find: `while (this.#unheld.length > 0)`,
     replace: `while (false)`,
     test: newest,
@@ -131,7 +131,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a planned write waits for room, and is not planned again',
-    file: 'src/store/core/immediate-writer.js',
+    file: 'src/store/core/plain/immediate-writer.js',
     find: `committer.writeAtOnce(operations)`,
     replace: `committer.write(operations)`,
     test: queries,
@@ -139,7 +139,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a state that is rebuilt lacks the old values that open snapshots read',
-    file: 'src/store/core/state/state-rebuild.js',
+    file: 'src/store/core/recovery/state-rebuild.js',
     find: `live.acquire(version);`,
     replace: `void version;`,
     test: 'test/crash/state-damage.test.js',

@@ -8,7 +8,7 @@ const simulated = 'test/simulation/nodes/range-repair.test.js';
 export const repairBugs: readonly PlantedBug[] = [
   {
     name: 'a learner votes before it has the rest of its copy',
-    file: 'src/cluster/replica/shards/replica-host.js',
+    file: 'src/cluster/replica/supervisor/replica-host.js',
     find: 'this.#exchange.isWhole(member)',
     replace: 'true',
     test: 'test/simulation/nodes/catch-up.test.js',
@@ -16,7 +16,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a replica serves its ranges in doubt',
-    file: 'src/cluster/replica/shards/replica-state.js',
+    file: 'src/cluster/replica/apply/replica-state.js',
     find: 'damaged.length === 0',
     replace: 'true',
     test: ranges,
@@ -43,7 +43,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a replica without a state drops entries',
-    file: 'src/cluster/replica/shards/replica-host.js',
+    file: 'src/cluster/replica/supervisor/replica-host.js',
     find: '(isActive && !lacksSpace)',
     replace: 'false',
     test: simulated,
@@ -51,7 +51,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a loss is announced while the peers restore themselves',
-    file: 'src/cluster/replica/shards/range-repair.js',
+    file: 'src/cluster/replica/repair/range-repair.js',
     find: "this.#isPatient ? 'busy' : 'unreachable'",
     replace: "this.#isPatient ? 'busy' : 'damaged'",
     test: simulated,
@@ -59,7 +59,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a salvaged replica forgets that it has its whole log',
-    file: 'src/cluster/replica/shards/range-repair.js',
+    file: 'src/cluster/replica/repair/range-repair.js',
     find: 'await sources.turnToLog(group)',
     replace: 'false',
     test: simulated,
@@ -67,7 +67,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a shard that starts over lacks the floor of its versions',
-    file: 'src/cluster/replica/shards/restore-sources.js',
+    file: 'src/cluster/replica/repair/restore-sources.js',
     find: 'floor === undefined',
     replace: 'true',
     test: 'test/cluster/member/embedded/lost-shard.test.js',
@@ -145,7 +145,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the audit starts over after each restart',
-    file: 'src/store/core/state/audit-step.js',
+    file: 'src/store/core/state-files/audit-step.js',
     find: '?.below ?? readNote(step, deps)',
     replace: '?.below ?? Number.MAX_SAFE_INTEGER',
     test: damage,
@@ -154,18 +154,18 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the audit takes every missing table for one that a compaction has deleted',
-    file: 'src/store/core/state/audit-step.js',
+    file: 'src/store/core/state-files/audit-step.js',
     find: 'finding: checkListing(step, deps)',
     replace: 'finding: null',
-    test: 'test/store/core/state/audit-step.test.js',
+    test: 'test/store/core/state-files/audit-step.test.js',
     expects: 'a table that is deleted during a pass',
   },
   {
     name: 'the audit keeps its plan after a new snapshot',
-    file: 'src/store/core/state/audit-step.js',
+    file: 'src/store/core/state-files/audit-step.js',
     find: 'earlier?.stamp === planStamp(step, deps)',
     replace: 'earlier !== undefined',
-    test: 'test/store/core/state/audit-step.test.js',
+    test: 'test/store/core/state-files/audit-step.test.js',
     expects: 'a snapshot that was replaced during a pass',
   },
 ];

@@ -16,7 +16,7 @@ export const shareBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a relay does not name its client',
-    file: 'src/network/session/served-relay.js',
+    file: 'src/network/session/node-server/served-relay.js',
     find: `Buffer.from(guard.client ?? '')`,
     replace: `Buffer.from('')`,
     test: resources,
@@ -24,15 +24,15 @@ export const shareBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a stripe that is read again begins with bytes that were sent',
-    file: 'src/network/session/striped-value.js',
+    file: 'src/network/session/server/striped-value.js',
     find: `part.from + this.#answeredBytes`,
     replace: `part.from`,
-    test: 'test/network/session/striped-value.test.js',
+    test: 'test/network/session/server/striped-value.test.js',
     expects: 'stalled readers stay within the limit, and go on where they paused',
   },
   {
     name: 'each slice of a read judges expiry by its own time',
-    file: 'src/cluster/replica/shards/key-reads.js',
+    file: 'src/cluster/replica/service/key-reads.js',
     find: `[keys.slice(from, to), version, hasExpired]`,
     replace: `[keys.slice(from, to), version, store.reader.expiredBy(store.reader.wallMs)]`,
     test: slices,
@@ -48,10 +48,10 @@ export const shareBugs: readonly PlantedBug[] = [
   },
   {
     name: "a session's long write takes no rest",
-    file: 'src/network/session/node-load.js',
+    file: 'src/network/session/node-server/node-load.js',
     find: `share.write(bytes, `,
     replace: `share.write(0, `,
-    test: 'test/network/session/node-load.test.js',
+    test: 'test/network/session/node-server/node-load.test.js',
     expects: "a session's long write rests beside another session's read",
   },
 ];

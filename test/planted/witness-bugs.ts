@@ -1,10 +1,10 @@
 /** Bugs in reads that followers witness. */
 import type { PlantedBug } from './run-planted.js';
 
-const client = 'src/cluster/router/witnessed-reads.js';
-const ranges = 'src/cluster/replica/shards/range-reads.js';
-const played = 'test/cluster/router/witnessed-reads.test.js';
-const scans = 'test/cluster/router/unchanged-range.test.js';
+const client = 'src/cluster/router/reads/witnessed-reads.js';
+const ranges = 'src/cluster/replica/service/range-reads.js';
+const played = 'test/cluster/router/reads/witnessed-reads.test.js';
+const scans = 'test/cluster/router/cuts/unchanged-range.test.js';
 const simulated = 'test/simulation/nodes/witnessed-reads.test.js';
 
 export const witnessBugs: readonly PlantedBug[] = [
@@ -34,7 +34,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'witnesses prove that a value has expired',
-    file: 'src/cluster/replica/shards/key-reads.js',
+    file: 'src/cluster/replica/service/key-reads.js',
     find: `proof = 'round';`,
     replace: ``,
     test: simulated,
@@ -50,7 +50,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a scan ignores its witnesses',
-    file: 'src/cluster/router/leader-round.js',
+    file: 'src/cluster/router/reads/leader-round.js',
     find: `check.proves(answer)`,
     replace: `check.confirms ? check.proves(answer) : true`,
     test: simulated,
@@ -58,7 +58,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a page ignores its witnesses',
-    file: 'src/cluster/router/leader-round.js',
+    file: 'src/cluster/router/reads/leader-round.js',
     find: `check.proves(answer)`,
     replace: `check.confirms ? check.proves(answer) : true`,
     test: simulated,
@@ -74,7 +74,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read of several keys claims a round that it has not made',
-    file: 'src/cluster/replica/shards/replica-service.js',
+    file: 'src/cluster/replica/service/replica-service.js',
     find: `return { ...claim, values };`,
     replace: `return { ...claim, isConfirmed: true, values };`,
     test: simulated,

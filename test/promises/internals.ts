@@ -2,7 +2,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
-import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
+import { ReplicaNode } from '../../src/cluster/replica/driver/replica-node.js';
 import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.js';
 import { LiveSnapshots } from '../../src/storage/state/index.js';
 

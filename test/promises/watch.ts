@@ -452,7 +452,7 @@ export const watch: Topic = {
     assert.equal(changesOf(await take(rest, 1)), [put(key, 'second')]);
   },
 
-  // The shared clusters keep too much for this; core/backend/journal-changes covers nodes.
+  // The shared clusters keep too much for this; core/log/journal-changes covers nodes.
   'a watch that fell behind the log is refused': marked({ forms: ['plain'] }, async ({ own }) => {
     const access = { kind: 'plain', folder: temporaryFolder() } as const;
     const db = own(await openBy(access, { segmentBytes: MiB, snapshotLogBytes: MiB }));

@@ -3,8 +3,8 @@
  * answered. Its snapshots are files of the node's disk, and travel to members in parts.
  */
 
-import type { GroupListener } from '../../src/cluster/replica/shards/hosted-replica.js';
-import type { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
+import type { GroupListener } from '../../src/cluster/replica/driver/hosted-replica.js';
+import type { ReplicaNode } from '../../src/cluster/replica/driver/replica-node.js';
 import {
   type BaseRecord,
   decodeMembership,

@@ -14,7 +14,7 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'log cut at a hole': 'protocols/consensus/transcripts',
   'candidate fetched entries': 'simulation/seeds',
   'older folder rejected': 'chaos',
-  'damaged snapshot skipped': 'store/core/state/state-prepare',
+  'damaged snapshot skipped': 'store/core/recovery/state-prepare',
   'entries read from disk': nodes,
   'copy resumed': 'simulation/nodes/catch-up',
   'copy installed': nodes,
@@ -43,7 +43,7 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'repair ended': 'chaos',
   themis_rpc_retries_total: nodes,
   themis_state_rebuilds_total: nodes,
-  themis_state_divergences_total: 'cluster/replica/shards/replica-snapshots',
+  themis_state_divergences_total: 'cluster/replica/apply/replica-snapshots',
   themis_3pc_timeouts_total: 'simulation/nodes/planned-restart',
 };
 

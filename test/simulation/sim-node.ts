@@ -3,8 +3,8 @@
  * memory file system, a clock and a network of the simulation.
  */
 
-import { type FitnessBounds, fitnessBounds } from '../../src/cluster/replica/shards/fitness.js';
-import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
+import { type FitnessBounds, fitnessBounds } from '../../src/cluster/replica/driver/fitness.js';
+import { ReplicaNode } from '../../src/cluster/replica/driver/replica-node.js';
 import {
   type ConnectivityTiming,
   type ConsensusTiming,

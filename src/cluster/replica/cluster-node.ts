@@ -49,6 +49,9 @@ import {
   type WatchHistory,
 } from '../../store/core/index.js';
 import type { WriteThrottle } from '../../store/writes/index.js';
+import { DiskRoom, type PeerDisks } from './driver/disk-room.js';
+import { fitnessBoundsFor } from './driver/fitness.js';
+import { ReplicaNode } from './driver/replica-node.js';
 import { markDiverged } from './last-copy.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
@@ -57,11 +60,8 @@ import { NodeRest } from './node-rest.js';
 import type { NodeTelemetry } from './node-telemetry.js';
 import { ReplicationMeter } from './replication-meter.js';
 import { portsOf } from './sealed-file.js';
-import { DiskRoom, type PeerDisks } from './shards/disk-room.js';
-import { fitnessBoundsFor } from './shards/fitness.js';
-import type { ReplicaHost } from './shards/replica-host.js';
-import { ReplicaNode } from './shards/replica-node.js';
-import { ReplicaService } from './shards/replica-service.js';
+import { ReplicaService } from './service/replica-service.js';
+import type { ReplicaHost } from './supervisor/replica-host.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';

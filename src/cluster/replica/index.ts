@@ -1,8 +1,18 @@
 /**
- * replica: one node: its folder and its log, its replicas (shards/) and large values (values/).
+ * replica: one node. Its own files have the node's folder, its log, its open and its metrics.
+ *
+ *   driver/      runs consensus for all groups over one log, one transport and one timer
+ *   apply/       from a group's committed entries to its state: ring, snapshots, digests, memory
+ *   values/      large values, as fragments on the devices of several nodes
+ *   shard/       the store of one replica, and the duties of its leader
+ *   repair/      restores a failed or lagging state: from the log, from ranges or from a full copy
+ *   supervisor/  owns the folder of one replica, and reopens its store after a repair
+ *   service/     answers the calls of routers for one shard
+ *
  * Invariants: a node sends no promise or acknowledgement before its log has synced it.
  */
 export { ClusterNode } from './cluster-node.js';
+export { type LossCause, lossTexts } from './driver/leader-losses.js';
 export {
   canContinue,
   compareLogs,
@@ -32,11 +42,10 @@ export { type NodeMachine, nodeMachine } from './node-machine.js';
 export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 export { observeNodes } from './observe-nodes.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
-export { type LossCause, lossTexts } from './shards/leader-losses.js';
-export { isDamage, stoppedError } from './shards/open-errors.js';
-export { eraseReplica, unreadyReplica } from './shards/replica-erasure.js';
-export { ReplicaHost } from './shards/replica-host.js';
-export { ShardReplica } from './shards/shard-replica.js';
+export { ShardReplica } from './shard/shard-replica.js';
+export { isDamage, stoppedError } from './supervisor/open-errors.js';
+export { eraseReplica, unreadyReplica } from './supervisor/replica-erasure.js';
+export { ReplicaHost } from './supervisor/replica-host.js';
 export { isSameMember } from './unsafe-recover.js';
 export { tooWideFor } from './values/cluster-code.js';
 export { eraseFragments } from './values/fragment-erasure.js';

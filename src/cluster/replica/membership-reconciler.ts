@@ -19,7 +19,7 @@ import {
   Waiters,
 } from '../../runtime/base/index.js';
 import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
-import type { ReplicaNode } from './shards/replica-node.js';
+import type { ReplicaNode } from './driver/replica-node.js';
 
 /** Delay before an unfinished change is retried. */
 const changeRetryMs = 100;

@@ -24,6 +24,8 @@ import type { Health } from '../../store/contract/index.js';
 import { damageText, type EngineMetrics, type Metrics } from '../../store/core/index.js';
 import { createPins, type SnapshotPins } from '../../store/scans/index.js';
 import type { ClusterNode, ClusterNodeDeps } from './cluster-node.js';
+import type { LogState } from './driver/fitness.js';
+import type { ReplicaNode } from './driver/replica-node.js';
 import { canContinue } from './group-logs.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
@@ -31,9 +33,7 @@ import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
-import type { LogState } from './shards/fitness.js';
-import type { ReplicaHost } from './shards/replica-host.js';
-import type { ReplicaNode } from './shards/replica-node.js';
+import type { ReplicaHost } from './supervisor/replica-host.js';
 import type { LargeValues } from './values/cluster-values.js';
 
 export interface NodeEngineDeps extends ClusterNodeDeps {

@@ -19,9 +19,9 @@ import {
   StoreRest,
   WatchHistory,
 } from '../../store/core/index.js';
-import type { ReplicaHost } from './shards/replica-host.js';
-import type { ReplicaNode } from './shards/replica-node.js';
-import type { ShardReplica } from './shards/shard-replica.js';
+import type { ReplicaNode } from './driver/replica-node.js';
+import type { ShardReplica } from './shard/shard-replica.js';
+import type { ReplicaHost } from './supervisor/replica-host.js';
 
 export interface NodeRestDeps {
   readonly backend: Backend;

@@ -9,9 +9,9 @@ import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../s
 import { durabilityOf } from '../../store/health/index.js';
 import type { SnapshotPins } from '../../store/scans/index.js';
 import type { ClusterNode } from './cluster-node.js';
+import { unplannedCauses } from './driver/leader-losses.js';
 import type { NodeTelemetry } from './node-telemetry.js';
 import { replicationFamilies } from './replication-meter.js';
-import { unplannedCauses } from './shards/leader-losses.js';
 
 export interface ObservedNodesDeps {
   /** The node's number; 0 for an embedded cluster. */

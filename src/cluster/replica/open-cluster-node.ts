@@ -44,7 +44,15 @@ import {
   stateRepairs,
 } from '../../store/core/index.js';
 import { unpackPage } from '../../store/watch/index.js';
+import { NodeMemory } from './apply/node-memory.js';
+import {
+  lacksTable,
+  type PreparedReplica,
+  prepareOrSalvage,
+  prepareReplicaState,
+} from './apply/replica-state.js';
 import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
+import type { LogOnDisk } from './driver/lagging-members.js';
 import { readLogEnds } from './log-ends.js';
 import {
   blockBytesMaxOf,
@@ -54,16 +62,8 @@ import {
 } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
 import { portsOf } from './sealed-file.js';
-import type { LogOnDisk } from './shards/lagging-members.js';
-import { LeaderRuns } from './shards/leader-runs.js';
-import { NodeMemory } from './shards/node-memory.js';
-import { ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
-import {
-  lacksTable,
-  type PreparedReplica,
-  prepareOrSalvage,
-  prepareReplicaState,
-} from './shards/replica-state.js';
+import { LeaderRuns } from './shard/leader-runs.js';
+import { ReplicaHost, type ReplicaHostOptions } from './supervisor/replica-host.js';
 import { isSameMember } from './unsafe-recover.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';

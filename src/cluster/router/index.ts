@@ -1,10 +1,20 @@
 /**
- * router: one store over many shards: slot map, leaders, retries, scans and transactions.
+ * router: one store over many shards. routed-store.ts is that store, and is built from these:
+ *
+ *   routes/        the route to one shard: finds its leader, sends writes and commits, retries
+ *   slots/         the slot map, and the switch to the next one
+ *   reads/         reads in one round trip or at near replicas, and the deadlines of reads
+ *   cuts/          one version of each shard, for scans and snapshots
+ *   transactions/  attempts and commits over several shards
+ *   values/        large values, and their repair
+ *   watch/         the logs of the shards, for watches
+ *
  * Invariants: it reaches nodes through ShardService only; a retried write takes effect once.
  */
-export { DirectorySlots } from './directory-slots.js';
+
 export { type ErasingNode, eraseNodes } from './erase-nodes.js';
+export { VersionProofs } from './reads/version-proofs.js';
 export { RoutedStore } from './routed-store.js';
-export { SessionWriter } from './session-writer.js';
-export { peerName, ShardLeader } from './shard-leader.js';
-export { VersionProofs } from './version-proofs.js';
+export { SessionWriter } from './routes/session-writer.js';
+export { peerName, ShardLeader } from './routes/shard-leader.js';
+export { DirectorySlots } from './slots/directory-slots.js';

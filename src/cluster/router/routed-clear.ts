@@ -9,8 +9,8 @@
 import { isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { asInternal, type StoreCursor } from '../../storage/state/index.js';
 import type { ShardService } from '../../store/contract/index.js';
-import type { ShardLeader } from './shard-leader.js';
-import type { RoutedShards } from './shard-route.js';
+import type { ShardLeader } from './routes/shard-leader.js';
+import type { RoutedShards } from './routes/shard-route.js';
 
 export interface ClearedShards extends RoutedShards {
   readonly iterate: (range: KeyRange) => StoreCursor;

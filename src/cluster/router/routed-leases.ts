@@ -15,9 +15,9 @@ import { must } from '../../runtime/base/index.js';
 import type { Timing } from '../../runtime/io/index.js';
 import { versionFloorKey } from '../../storage/state/index.js';
 import { notLeader, type ShardService } from '../../store/contract/index.js';
-import type { RouterForm } from './cut-taker.js';
-import type { FollowedSlots } from './followed-slots.js';
-import type { RoutedShards } from './shard-route.js';
+import type { RouterForm } from './cuts/cut-taker.js';
+import type { RoutedShards } from './routes/shard-route.js';
+import type { FollowedSlots } from './slots/followed-slots.js';
 
 interface RoutedLeasesDeps extends RoutedShards, Timing {
   readonly form: RouterForm;

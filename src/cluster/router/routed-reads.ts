@@ -6,15 +6,15 @@ import { limits } from '../../runtime/config/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { Cut, KeyEntry, ShardService } from '../../store/contract/index.js';
-import type { FollowedSlots } from './followed-slots.js';
-import type { ReadDeadlines } from './read-deadlines.js';
-import { readInParts } from './read-in-parts.js';
-import type { RoutedCuts } from './routed-cuts.js';
-import { readTogether } from './routed-transactions.js';
-import type { ShardLeader } from './shard-leader.js';
-import type { RoutedShards } from './shard-route.js';
-import { readByShard } from './shards-cut.js';
-import type { WitnessedReads } from './witnessed-reads.js';
+import type { RoutedCuts } from './cuts/routed-cuts.js';
+import { readByShard } from './cuts/shards-cut.js';
+import type { ReadDeadlines } from './reads/read-deadlines.js';
+import { readInParts } from './reads/read-in-parts.js';
+import type { WitnessedReads } from './reads/witnessed-reads.js';
+import type { ShardLeader } from './routes/shard-leader.js';
+import type { RoutedShards } from './routes/shard-route.js';
+import type { FollowedSlots } from './slots/followed-slots.js';
+import { readTogether } from './transactions/routed-transactions.js';
 
 type Values = (Buffer | undefined)[];
 

@@ -64,28 +64,32 @@ import {
   type WriteLimits,
   type WriteOperation,
 } from '../../store/writes/index.js';
-import { coordinate, timedCommit } from './coordinated-commit.js';
-import type { RouterForm } from './cut-taker.js';
-import { FollowedSlots, type SlotSource } from './followed-slots.js';
-import { MergedCommands } from './merged-commands.js';
-import { ReadDeadlines } from './read-deadlines.js';
-import { RecentCommits } from './recent-commits.js';
-import { RoutedChanges } from './routed-changes.js';
+import type { RouterForm } from './cuts/cut-taker.js';
+import { RoutedCuts } from './cuts/routed-cuts.js';
+import { readByShard } from './cuts/shards-cut.js';
+import { ReadDeadlines } from './reads/read-deadlines.js';
+import { RoutedJoins } from './reads/routed-joins.js';
+import { SilentShards } from './reads/silent-shards.js';
+import { WitnessedReads } from './reads/witnessed-reads.js';
 import { clearRange, clearScanned } from './routed-clear.js';
-import { unfinishedAt } from './routed-commits.js';
-import { RoutedCuts } from './routed-cuts.js';
-import { RoutedJoins } from './routed-joins.js';
 import { RoutedLeases } from './routed-leases.js';
 import { type ReadNear, RoutedReads } from './routed-reads.js';
-import { RoutedRepair } from './routed-repair.js';
-import { embeddedLeaders, routedTransactions, writeBlind } from './routed-transactions.js';
-import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
-import type { ShardLeader } from './shard-leader.js';
-import { type Route, type RouteDeps, type RoutedShards, routeOf } from './shard-route.js';
-import { readByShard } from './shards-cut.js';
-import { SilentShards } from './silent-shards.js';
-import { WaitingBatches } from './waiting-batches.js';
-import { WitnessedReads } from './witnessed-reads.js';
+import { unfinishedAt } from './routes/routed-commits.js';
+import type { ShardLeader } from './routes/shard-leader.js';
+import { type Route, type RouteDeps, type RoutedShards, routeOf } from './routes/shard-route.js';
+import { FollowedSlots, type SlotSource } from './slots/followed-slots.js';
+import { coordinate, timedCommit } from './transactions/coordinated-commit.js';
+import { MergedCommands } from './transactions/merged-commands.js';
+import { RecentCommits } from './transactions/recent-commits.js';
+import {
+  embeddedLeaders,
+  routedTransactions,
+  writeBlind,
+} from './transactions/routed-transactions.js';
+import { WaitingBatches } from './transactions/waiting-batches.js';
+import { RoutedRepair } from './values/routed-repair.js';
+import { RoutedValues, unnamedAt, wholeOf } from './values/routed-values.js';
+import { RoutedChanges } from './watch/routed-changes.js';
 
 export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;

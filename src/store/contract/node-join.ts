@@ -1,4 +1,4 @@
-/** A node's part in a query with a join: see router/routed-joins.ts. */
+/** A node's part in a query with a join: see router/reads/routed-joins.ts. */
 import { isBytes, must, probe } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {

@@ -1,6 +1,6 @@
 /**
  * A node's part in a client's scan: it reads the range at each shard that it leads, and merges the
- * results. router/leader-round.ts is the client's part.
+ * results. router/reads/leader-round.ts is the client's part.
  *
  *   1  `planReads` chooses the version that each shard reads, and who confirms its leader
  *   2  `readShortRange` answers from memory, without a cursor, if it can

@@ -1,17 +1,25 @@
 /**
- * core: one log and its state. Its own files have the paths of writes and reads, and the open.
+ * core: one log and its state. A folder imports only from those above it.
  *
- *   folder/    kinds of folders, their identity and their lock
- *   log/       the start of the log, and reads of its files
- *   state/     the loop of the state, and the tasks on its files
- *   backend/   where these run: in threads, in memory or read-only
- *   upkeep/    snapshots, audits, repair and a full disk
- *   metrics/   the catalog of metrics, and their export
+ *   folder/       kinds of folders, their identity, their lock and their migrations
+ *   log/          the start of the log, and reads of its files
+ *   apply/        the loop that applies the log to the state, and the reads that overtake it
+ *   state-files/  tasks on the files of a state: snapshots, copies, audit, erasure
+ *   recovery/     makes a missing or damaged state usable, and judges a damaged log
+ *   backend/      where all these run: in threads, in memory or read-only
+ *   metrics/      the catalog of metrics, and their export
+ *   upkeep/       background work: checkpoints, audits, repair, a full disk
+ *   erasure/      the steps that remove deleted data from disk
+ *   commit/       the write path from a batch to its acknowledgement, and expiry
+ *   shard/        `Store`: the part that a plain store and a replica have in common
+ *   blobs/        large values on the devices of one machine
+ *   plain/        the store without replicas, and its open
  *
  * Invariants: every write goes through the log; a read without a snapshot sees every
  * acknowledged write; nothing is served that failed its checksum.
  */
 
+export { StateClient, type StateListener } from './apply/state-client.js';
 export type { Backend } from './backend/backend.js';
 export {
   type ClusterBackends,
@@ -23,10 +31,9 @@ export type { ComputeTarget } from './backend/compute-tasks.js';
 export type { OpenState } from './backend/open-state.js';
 export { readingOnly } from './backend/read-only-backend.js';
 export { StateOpener } from './backend/state-opener.js';
-export { BlobCatalog } from './blob-catalog.js';
-export { recordedClear } from './clear-entries.js';
-export { Committer } from './committer.js';
-export { damageText } from './damage-verdict.js';
+export { BlobCatalog } from './blobs/blob-catalog.js';
+export { inWords } from './blobs/store-redundancy.js';
+export { Committer } from './commit/committer.js';
 export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.js';
 export { eraseDevices, formerDevices, visitFragments } from './erasure/device-erasure.js';
 export { eraseExpired } from './erasure/expiry-erasure.js';
@@ -72,6 +79,7 @@ export {
 } from './folder/folder-lock.js';
 export { migrateInMemory, migrateReplicas } from './folder/migrations.js';
 export { areCopies, lockForWriting } from './folder/shared-files.js';
+export { findState, stateDirectory } from './folder/state-copy.js';
 export { takeOverFolder } from './folder/take-over-folder.js';
 export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';
 export {
@@ -98,13 +106,20 @@ export {
   scrapeText,
 } from './metrics/metric-export.js';
 export { Metrics } from './metrics/metrics.js';
-export { adviseSharing, loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
-export { type CommandHost, decideAtShard } from './shard-commands.js';
-export { logRepair, stateRepairs } from './start-repairs.js';
-export { findSnapshots, type SnapshotSurvey } from './state/snapshot-tasks.js';
-export { StateClient, type StateListener } from './state/state-client.js';
-export { findState, stateDirectory } from './state/state-copy.js';
-export type { PreparedState } from './state/state-prepare.js';
+export { adviseSharing, loadVolatileBackends, openStore, openStoreOn } from './plain/open-store.js';
+export { damageText } from './recovery/damage-verdict.js';
+export { logRepair, stateRepairs } from './recovery/start-repairs.js';
+export type { PreparedState } from './recovery/state-prepare.js';
+export { recordedClear } from './shard/clear-entries.js';
+export { type CommandHost, decideAtShard } from './shard/shard-commands.js';
+export {
+  Store,
+  type StoreBlobs,
+  type StoreReplica,
+  stateListenerOf,
+  withinOneAnswer,
+} from './shard/store.js';
+export { findSnapshots, type SnapshotSurvey } from './state-files/snapshot-tasks.js';
 export {
   copyPath,
   type FilePart,
@@ -112,15 +127,7 @@ export {
   partAt,
   streamBytes,
   type TableList,
-} from './state/table-copy.js';
-export {
-  Store,
-  type StoreBlobs,
-  type StoreReplica,
-  stateListenerOf,
-  withinOneAnswer,
-} from './store.js';
-export { inWords } from './store-redundancy.js';
+} from './state-files/table-copy.js';
 export { unchangingStore } from './unchanging-store.js';
 export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upkeep/checkpoint.js';
 export { DiskWatch } from './upkeep/disk-watch.js';

@@ -64,7 +64,7 @@ const environment: CommandEnvironment = {
   hasInput: () => !isatty(0) && !isNullDevice(0),
   env: process.env,
   openStore: async (folder, options) => {
-    (await import('../../network/session/command-callers.js')).declareCommand();
+    (await import('../../network/session/questions/command-callers.js')).declareCommand();
     return (await import('./open-folder.js')).openForCommand(folder, options);
   },
   startNode: async (options) => {

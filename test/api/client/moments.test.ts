@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { routedCommits } from '../../../src/cluster/router/routed-commits.js';
+import { routedCommits } from '../../../src/cluster/router/routes/routed-commits.js';
 import type { ShardCommits } from '../../../src/protocols/transaction/index.js';
 import { isThemisError, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';

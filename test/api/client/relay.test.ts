@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteNode, RemoteShard } from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/relayed-port.js';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
 import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
 import { userRange } from '../../../src/storage/state/index.js';

@@ -3,8 +3,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ClusterAccess } from '../../../src/api/client/cluster-access.js';
-import { CheckedPort } from '../../../src/network/session/checked-port.js';
-import { type NamedRoute, NodeDialer } from '../../../src/network/session/node-dialer.js';
+import { CheckedPort } from '../../../src/network/session/node-client/checked-port.js';
+import {
+  type NamedRoute,
+  NodeDialer,
+} from '../../../src/network/session/node-client/node-dialer.js';
 import { featureLevel } from '../../../src/protocols/metadata/index.js';
 import { codeOf, messageOf, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';

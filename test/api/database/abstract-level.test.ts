@@ -2,7 +2,7 @@
 // own process: the suite is written for tape
 
 import { Themis } from '../../../src/index.js';
-import { openStore } from '../../../src/store/core/open-store.js';
+import { openStore } from '../../../src/store/core/plain/open-store.js';
 import { runLevelSuite } from './level-suite.js';
 
 // Small segments make opening cheap; not as an option, because hooks are shown all options.

@@ -8,7 +8,7 @@ import { open, type Themis } from '../../../src/index.js';
 import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { loadCacheCalls } from '../../../src/runtime/kernel/index.js';
-import { openPlainCache, type PlainCache } from '../../../src/store/core/plain-cache.js';
+import { openPlainCache, type PlainCache } from '../../../src/store/core/plain/plain-cache.js';
 import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { testIf } from '../../runner/skip.js';

@@ -12,7 +12,7 @@ import { storeOf } from '../../../src/api/database/copied-store.js';
 import { open, type Themis, type Transaction } from '../../../src/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { hashBytes } from '../../../src/storage/state/index.js';
-import type { PlainStore } from '../../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
 import {
   findAnomalies,
   type ListStep,

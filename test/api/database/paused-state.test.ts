@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, typed } from '../../../src/index.js';
-import { StateClient } from '../../../src/store/core/state/state-client.js';
+import { StateClient } from '../../../src/store/core/apply/state-client.js';
 import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 

@@ -3,11 +3,11 @@
  * that moves when a test says so.
  */
 
-import type { GroupListener } from '../../../src/cluster/replica/shards/hosted-replica.js';
+import type { GroupListener } from '../../../src/cluster/replica/driver/hosted-replica.js';
 import {
   ReplicaNode,
   type ReplicaNodeOptions,
-} from '../../../src/cluster/replica/shards/replica-node.js';
+} from '../../../src/cluster/replica/driver/replica-node.js';
 import {
   type Entry,
   type EntryDraft,

@@ -9,7 +9,7 @@ import { validateOptions } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../../src/store/core/open-store.js';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
 import { location, newMachine, segmentBytes } from '../../crash/memory-machine.js';
 import { FaultyFileSystem, ManualClock, memoryTimers } from '../../doubles/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';

@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PlainStore } from '../../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import {
   bytesOf,

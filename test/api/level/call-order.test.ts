@@ -10,7 +10,7 @@ import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import type { Themis } from '../../../src/index.js';
 import { Caller } from '../../../src/network/frames/index.js';
 import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
-import { DirectLink } from '../../../src/network/session/store-link.js';
+import { DirectLink } from '../../../src/network/session/store-client/store-link.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';

@@ -12,7 +12,7 @@ import { connect as connectTcp } from 'node:net';
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
 import { Answerer, Caller } from '../../../src/network/frames/index.js';
 import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
 import {
@@ -31,7 +31,7 @@ import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
 import { GrpcStream } from '../../../src/network/rpc/server/grpc-stream.js';
 import type { CertificateFolder } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/relayed-port.js';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { nodeRuntime } from '../../../src/runtime/io/index.js';

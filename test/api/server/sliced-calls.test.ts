@@ -7,7 +7,7 @@ import { connect, type Themis } from '../../../src/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { nodeClock } from '../../../src/runtime/io/index.js';
 import { VersionedReader } from '../../../src/storage/state/index.js';
-import { Committer } from '../../../src/store/core/committer.js';
+import { Committer } from '../../../src/store/core/commit/committer.js';
 import { Store } from '../../../src/store/core/index.js';
 import { PinnedCursor } from '../../../src/store/scans/index.js';
 import { withLinkedNode } from './linked-node.js';

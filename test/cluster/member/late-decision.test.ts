@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis, type Themis } from '../../../src/api/database/index.js';
-import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
 import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { pass, virtualClock } from '../../fixtures/virtual-runtime.js';

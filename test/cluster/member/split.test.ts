@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import { NodeEngine } from '../../../src/cluster/replica/index.js';
-import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
 import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.js';
 import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { isProbeKey } from '../../../src/storage/state/index.js';

@@ -1,6 +1,6 @@
 /** Nodes of one shard, without consensus: the log passes to whoever the test lets lead. */
 
-import { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
+import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import type { SessionWrite, ShardService } from '../../../src/store/contract/shard-service.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';

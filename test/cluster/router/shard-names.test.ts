@@ -1,8 +1,8 @@
 /** After a split, users still see the numbers of `themis shard list`. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { unfinishedAt } from '../../../src/cluster/router/routed-commits.js';
-import { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
+import { unfinishedAt } from '../../../src/cluster/router/routes/routed-commits.js';
+import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.js';
 import { shardNumber } from '../../../src/protocols/metadata/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 

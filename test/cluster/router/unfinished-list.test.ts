@@ -1,9 +1,9 @@
 /** Unfinished transactions while a shard has no leader, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { unfinishedAt } from '../../../src/cluster/router/routed-commits.js';
-import { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
-import { answerUnfinished } from '../../../src/network/session/unfinished-of.js';
+import { unfinishedAt } from '../../../src/cluster/router/routes/routed-commits.js';
+import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.js';
+import { answerUnfinished } from '../../../src/network/session/questions/unfinished-of.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { VirtualTime } from '../../network/resilience/virtual-time.js';

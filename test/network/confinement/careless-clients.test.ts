@@ -3,7 +3,7 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { valuesInSlices } from '../../../src/cluster/replica/shards/key-reads.js';
+import { valuesInSlices } from '../../../src/cluster/replica/service/key-reads.js';
 import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
 import { ShardingServiceDefinition as sharding } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
 import { TransactionServiceDefinition as transactions } from '../../../src/network/rpc/generated/themis/v1/transaction.js';

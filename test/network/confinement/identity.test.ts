@@ -11,7 +11,10 @@ import {
   identityOf,
   urisOf,
 } from '../../../src/network/security/index.js';
-import { confinedError, confinedReport } from '../../../src/network/session/confined-answers.js';
+import {
+  confinedError,
+  confinedReport,
+} from '../../../src/network/session/access/confined-answers.js';
 import { must, ThemisError } from '../../../src/runtime/base/index.js';
 import { certificateWith, issueFor } from '../security/certificates.js';
 import { confined, identities } from './two-applications.js';

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Confinement } from '../../../src/network/security/index.js';
-import { ConfinedCalls } from '../../../src/network/session/confined-calls.js';
-import { ConfinedOwners } from '../../../src/network/session/confined-owners.js';
+import { ConfinedCalls } from '../../../src/network/session/access/confined-calls.js';
+import { ConfinedOwners } from '../../../src/network/session/access/confined-owners.js';
 import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 import { identities } from './two-applications.js';

@@ -14,7 +14,7 @@ import {
   type Role,
 } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/relayed-port.js';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
 import { readSlots, type SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { type FramePort, keepProcessAlive, noListener } from '../../../src/runtime/io/index.js';

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { CallAttempt, Deadline } from '../../../src/network/resilience/index.js';
 import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
 import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
-import { CheckedPort } from '../../../src/network/session/checked-port.js';
+import { CheckedPort } from '../../../src/network/session/node-client/checked-port.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { BusyLoop } from '../resilience/busy-loop.js';

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Answerer, withGreeting } from '../../../src/network/frames/index.js';
+import { greetedNode, nodeGreeting } from '../../../src/network/session/calls/node-identity.js';
 import { RemoteNode, requireUpgradedOwner } from '../../../src/network/session/index.js';
-import { greetedNode, nodeGreeting } from '../../../src/network/session/node-identity.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
 import { timers } from './recorded-ends.js';

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Caller } from '../../../src/network/frames/index.js';
 import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
-import { DirectLink } from '../../../src/network/session/store-link.js';
+import { DirectLink } from '../../../src/network/session/store-client/store-link.js';
 import { MiB } from '../../../src/runtime/base/index.js';
 import {
   keepProcessAlive,

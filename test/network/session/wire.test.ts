@@ -18,9 +18,12 @@ import {
   RemoteShard,
   RemoteStore,
 } from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/relayed-port.js';
-import { shardsBehind, takeLocalTurn } from '../../../src/network/session/store-connection.js';
-import { DirectLink } from '../../../src/network/session/store-link.js';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
+import {
+  shardsBehind,
+  takeLocalTurn,
+} from '../../../src/network/session/store-client/store-connection.js';
+import { DirectLink } from '../../../src/network/session/store-client/store-link.js';
 import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
 import {
   asInternal,

@@ -14,7 +14,7 @@ import {
 } from '../../../src/protocols/transaction/index.js';
 import { assert } from '../../../src/runtime/base/index.js';
 import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import type { PlainStore } from '../../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
 import {
   bytesOf,
   contentsOf,

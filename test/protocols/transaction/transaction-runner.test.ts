@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { type Attempt, RecentWrites } from '../../../src/protocols/transaction/index.js';
 import { codeOf, Deferred } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import type { PlainStore } from '../../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
 import { bytesOf, newMachine, openOn, textOf } from '../../crash/memory-machine.js';
 
 const key = bytesOf('k');

@@ -2,9 +2,9 @@
 // virtual-time: whole stores and clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
-import { timedCommit } from '../../../src/cluster/router/coordinated-commit.js';
-import { routeOf } from '../../../src/cluster/router/shard-route.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
+import { routeOf } from '../../../src/cluster/router/routes/shard-route.js';
+import { timedCommit } from '../../../src/cluster/router/transactions/coordinated-commit.js';
 import { Themis } from '../../../src/index.js';
 import {
   codeOf,

@@ -1,7 +1,7 @@
 /** Slow calls and their phases, the busiest keys and clients, and the delays of a node. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { timedCommit } from '../../../src/cluster/router/coordinated-commit.js';
+import { timedCommit } from '../../../src/cluster/router/transactions/coordinated-commit.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { CallSubject } from '../../../src/runtime/slo/call-sampler.js';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { readinessOf } from '../../../src/cluster/member/index.js';
-import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { pause, seededRandom } from '../../../src/runtime/io/index.js';

@@ -3,7 +3,7 @@
 import { shardFolder } from '../../../src/cluster/replica/index.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { stateDirectory } from '../../../src/store/core/state/state-copy.js';
+import { stateDirectory } from '../../../src/store/core/folder/state-copy.js';
 import type { EngineDisk } from './engine-disk.js';
 
 const stateErrors = ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as const;

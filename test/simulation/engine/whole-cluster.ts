@@ -4,7 +4,7 @@ import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-
 import { nodeFolder } from '../../../src/cluster/member/index.js';
 import { type ClusterPorts, shardFolder } from '../../../src/cluster/replica/index.js';
 import { metadataStoreOn } from '../../../src/cluster/replica/metadata-port.js';
-import type { ReplicaHost } from '../../../src/cluster/replica/shards/replica-host.js';
+import type { ReplicaHost } from '../../../src/cluster/replica/supervisor/replica-host.js';
 import { ClusterDirectory } from '../../../src/protocols/metadata/index.js';
 import { isThemisError } from '../../../src/runtime/base/index.js';
 import { listSnapshots } from '../../../src/storage/wal/index.js';

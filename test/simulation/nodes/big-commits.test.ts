@@ -3,7 +3,7 @@
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { PreparedWrites } from '../../../src/cluster/replica/shards/prepared-writes.js';
+import { PreparedWrites } from '../../../src/cluster/replica/apply/prepared-writes.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
 import { entryKinds, readRecord } from '../../../src/protocols/consensus/index.js';
 import { Participant } from '../../../src/protocols/transaction/index.js';

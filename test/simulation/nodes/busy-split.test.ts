@@ -4,8 +4,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { ShardReplica } from '../../../src/cluster/replica/shards/shard-replica.js';
-import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
+import { ShardReplica } from '../../../src/cluster/replica/shard/shard-replica.js';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
 import type { WorkMeter } from '../../../src/runtime/background/index.js';
 import { BackgroundPass } from '../../../src/runtime/background/pass.js';
 import { Deferred, KiB, must, ThemisError } from '../../../src/runtime/base/index.js';

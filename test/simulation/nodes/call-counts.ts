@@ -1,7 +1,7 @@
 /** The work that one call through `connect()` causes in a simulated cluster, whatever the machine. */
 import { MembershipRecord } from '../../../src/cluster/member/directory/membership-record.js';
 import type { Themis } from '../../../src/index.js';
-import { CallCheck } from '../../../src/network/session/session-guard.js';
+import { CallCheck } from '../../../src/network/session/access/session-guard.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { LogWriter } from '../../../src/storage/wal/log-writer.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { CallCheck } from '../../../src/network/session/session-guard.js';
+import { CallCheck } from '../../../src/network/session/access/session-guard.js';
 import { TransactionRunner } from '../../../src/protocols/transaction/index.js';
 import { RetryTurns } from '../../../src/protocols/transaction/retry-turns.js';
 import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { ClusterValues } from '../../../src/cluster/replica/values/cluster-values.js';
-import { MovableCut } from '../../../src/cluster/router/movable-cut.js';
+import { MovableCut } from '../../../src/cluster/router/cuts/movable-cut.js';
 import type { Themis } from '../../../src/index.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
 import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';

@@ -3,7 +3,7 @@ import { test as anyTest } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Collection, Themis } from '../../../src/index.js';
 import { openCollection } from '../../../src/modules/collection/index.js';
-import { CallCheck } from '../../../src/network/session/session-guard.js';
+import { CallCheck } from '../../../src/network/session/access/session-guard.js';
 import { LeaderTurns } from '../../../src/protocols/transaction/participant/leader-turns.js';
 import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
 import { codeOf } from '../../../src/runtime/base/index.js';

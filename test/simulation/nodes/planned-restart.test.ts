@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
 import type { Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';

@@ -4,7 +4,7 @@
  * of a cut. All calls of a race must be strictly serializable.
  */
 import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { pauseShards } from '../../../src/cluster/router/paused-shards.js';
+import { pauseShards } from '../../../src/cluster/router/cuts/paused-shards.js';
 import type { Themis } from '../../../src/index.js';
 import { fenceKeyOf, type Lease } from '../../../src/protocols/leases/index.js';
 import { Participant } from '../../../src/protocols/transaction/participant/participant.js';

@@ -1,7 +1,7 @@
 /** Reads that followers witness, at leaders that are cut off or deposed. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
 import { typed } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';

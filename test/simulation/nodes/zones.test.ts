@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
 import { Deferred, MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { Health } from '../../../src/store/contract/index.js';

@@ -16,8 +16,8 @@ import {
 import { takeOverDevices } from '../../../src/storage/device/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { identityIn } from '../../../src/store/core/folder/folder.js';
-import { openStoreOn } from '../../../src/store/core/open-store.js';
-import type { PlainStore } from '../../../src/store/core/plain-store.js';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
 import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { copyFolder, rot } from '../../storage/device/device-damage.js';
 import { FolderLocks } from '../../storage/device/device-fixture.js';

@@ -13,7 +13,7 @@ import { readBy } from '../../../src/storage/state/index.js';
 import { type BackupOptions, backUp } from '../../../src/store/backup/index.js';
 import type { CopiedStore } from '../../../src/store/backup/restore-source.js';
 import { createNodeBackend } from '../../../src/store/core/backend/backend-node.js';
-import { openStoreOn } from '../../../src/store/core/open-store.js';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();

@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { open, type Themis, type ThemisError } from '../../../src/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
 import { identityName } from '../../../src/storage/device/device-identity.js';
-import { sweepKeysMax } from '../../../src/store/core/expiry-sweeper.js';
+import { sweepKeysMax } from '../../../src/store/core/commit/expiry-sweeper.js';
 import { testAddon, testKernel } from '../../fixtures/addon.js';
 import { filesWith, markedValue, newMark } from '../../fixtures/stored-bytes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';

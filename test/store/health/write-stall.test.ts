@@ -7,7 +7,7 @@ import { limits, validateOptions } from '../../../src/runtime/config/index.js';
 import { MemoryNetwork, seededRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../../src/store/core/open-store.js';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
 import { WriteStall } from '../../../src/store/health/index.js';
 import { bytes, clusterOptions, newDisk } from '../../api/database/cluster-world.js';
 import { HurriedWorld } from '../../cluster/member/embedded/hurried-world.js';

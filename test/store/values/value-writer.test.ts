@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { codeOf, Deferred, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../../src/storage/blob/index.js';
-import type { Committer } from '../../../src/store/core/committer.js';
+import type { Committer } from '../../../src/store/core/commit/committer.js';
 import { type BlobSink, ValueWriter } from '../../../src/store/values/value-writer.js';
 import { drainStalledMs } from '../../../src/store/writes/ordered-writes.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';

@@ -13,7 +13,7 @@ import {
 } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../../src/store/core/open-store.js';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
 import { commands } from '../../../src/tools/cli/commands.js';
 import type { Command, CommandEnvironment } from '../../../src/tools/cli/common/command.js';
 import type { ExitCode } from '../../../src/tools/cli/common/exit-codes.js';

@@ -272,7 +272,7 @@ export const methods = {
   mark: row(32, write.open, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
   clearUpTo: row(33, write.custom, [shard, version, a.rangeOrKeys], aNumber, writes),
 
-  // Writes that the leader checks: see router/command-sender.ts.
+  // Writes that the leader checks: see router/routes/command-sender.ts.
   openCommands: row(164, both.custom, [shard], answerOf(commandSession), {
     ...changes,
     binds: 'shard.openCommands',
@@ -283,7 +283,7 @@ export const methods = {
     binds: 'shard.command',
   }),
 
-  // Reads that followers witness: see router/witnessed-reads.ts.
+  // Reads that followers witness: see router/reads/witnessed-reads.ts.
   readKey: row(137, read.lookup, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
     ...reads,
     binds: 'shard.readKey',

@@ -55,8 +55,8 @@ import {
   mayStartThread,
   preparationThreads,
 } from '../../../storage/wal/index.js';
+import type { StateServe } from '../apply/state-service.js';
 import { lockForWriting } from '../folder/shared-files.js';
-import type { StateServe } from '../state/state-service.js';
 import type { Backend } from './backend.js';
 import type { ComputeTasks, TaskReport } from './compute-tasks.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';

@@ -26,9 +26,9 @@ import type { BlobCompute } from '../../../storage/blob/index.js';
 import type { DeviceThreads } from '../../../storage/device/index.js';
 import type { KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import type { Log } from '../../../storage/wal/index.js';
+import type { StateClient, StateListener } from '../apply/state-client.js';
+import type { StateServe } from '../apply/state-service.js';
 import type { LogReport, LogStart } from '../log/log-service.js';
-import type { StateClient, StateListener } from '../state/state-client.js';
-import type { StateServe } from '../state/state-service.js';
 import type { ComputeTasks } from './compute-tasks.js';
 import type { EventLoopDelay } from './event-loop-delay.js';
 

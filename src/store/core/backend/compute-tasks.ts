@@ -22,6 +22,8 @@ import {
 } from '../../../storage/tables/index.js';
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
 import { packPage } from '../../watch/index.js';
+import { findInLog, type LogQuery } from '../apply/backlog-reader.js';
+import { adoptMovedState, stateDirectory } from '../folder/state-copy.js';
 import {
   type EntriesQuery,
   type JournalQuery,
@@ -30,15 +32,17 @@ import {
 } from '../log/journal-changes.js';
 import { type ChangeQuery, readChanges } from '../log/log-changes.js';
 import { stagingBytes } from '../log/log-terms.js';
-import { auditStep } from '../state/audit-step.js';
-import { findInLog, type LogQuery } from '../state/backlog-reader.js';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
   writeCorruptionMarker,
-} from '../state/corruption-marker.js';
-import { erasureTasks } from '../state/erasure-tasks.js';
-import { replicaRepairTasks } from '../state/replica-repair-tasks.js';
+} from '../recovery/corruption-marker.js';
+import { replicaRepairTasks } from '../recovery/replica-repair-tasks.js';
+import { prepareState, type StatePrepare } from '../recovery/state-prepare.js';
+import { rebuildState, reopenState } from '../recovery/state-rebuild.js';
+import { asideSnapshotPaths } from '../recovery/state-sources.js';
+import { auditStep } from '../state-files/audit-step.js';
+import { erasureTasks } from '../state-files/erasure-tasks.js';
 import {
   checkStop,
   linkedSnapshots,
@@ -49,12 +53,8 @@ import {
   surveySnapshots,
   takeDigest,
   takeSnapshot,
-} from '../state/snapshot-tasks.js';
-import { adoptMovedState, stateDirectory } from '../state/state-copy.js';
-import { prepareState, type StatePrepare } from '../state/state-prepare.js';
-import { rebuildState, reopenState } from '../state/state-rebuild.js';
-import { asideSnapshotPaths } from '../state/state-sources.js';
-import { copyPath, pruneIncoming, tableCopyTasks } from '../state/table-copy.js';
+} from '../state-files/snapshot-tasks.js';
+import { copyPath, pruneIncoming, tableCopyTasks } from '../state-files/table-copy.js';
 
 export interface ComputeTarget {
   /** The data folder. */

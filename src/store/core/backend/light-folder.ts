@@ -2,7 +2,7 @@
 import { limits } from '../../../runtime/config/index.js';
 import { type FileSystem, unlessRefused, whyNoThreads } from '../../../runtime/io/index.js';
 import { logDirectory } from '../../../storage/wal/index.js';
-import { findState } from '../state/state-copy.js';
+import { findState } from '../folder/state-copy.js';
 
 /** Whether an open reads little, not counting the tables of a small state. */
 export function isLightFolder(files: FileSystem, directory: string): boolean {

@@ -1,7 +1,7 @@
 /** The applied state of one log, as a plain store or a replica has opened it. */
 
 import type { KeyValueStore, LiveSnapshots } from '../../../storage/state/index.js';
-import type { StateClient } from '../state/state-client.js';
+import type { StateClient } from '../apply/state-client.js';
 import type { ComputeTarget } from './compute-tasks.js';
 
 export interface OpenState {

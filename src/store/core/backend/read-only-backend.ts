@@ -39,9 +39,9 @@ import {
 } from '../../../storage/wal/index.js';
 import { acquireReadLock } from '../folder/folder-lock.js';
 import { migrateInMemory } from '../folder/migrations.js';
+import { findState, stateDirectory } from '../folder/state-copy.js';
 import { examineLog, type LogReport } from '../log/log-service.js';
 import { stagingBytes } from '../log/log-terms.js';
-import { findState, stateDirectory } from '../state/state-copy.js';
 import type { Backend } from './backend.js';
 import { createMemoryBackend, type RepairableStores } from './backend-memory.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';

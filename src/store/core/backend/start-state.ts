@@ -6,8 +6,8 @@ import {
   StateClient,
   type StateDriver,
   type StateListener,
-} from '../state/state-client.js';
-import type { StateServe } from '../state/state-service.js';
+} from '../apply/state-client.js';
+import type { StateServe } from '../apply/state-service.js';
 import type { RenewState } from './backend.js';
 
 /** Without `renew` the state ends when its LevelDB fails. */

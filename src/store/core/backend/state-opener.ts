@@ -9,10 +9,10 @@ import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/ind
 import type { KeyValueStore } from '../../../storage/state/index.js';
 import { type CheckedState, type StateDamage, stateDamage } from '../../../storage/tables/index.js';
 import { missingText } from '../../../storage/wal/index.js';
+import { stateDirectory } from '../folder/state-copy.js';
 import type { LogReport } from '../log/log-service.js';
-import type { SnapshotSurvey } from '../state/snapshot-tasks.js';
-import { stateDirectory } from '../state/state-copy.js';
-import type { LoneStore, PreparedState } from '../state/state-prepare.js';
+import type { LoneStore, PreparedState } from '../recovery/state-prepare.js';
+import type { SnapshotSurvey } from '../state-files/snapshot-tasks.js';
 import type { Backend } from './backend.js';
 import type { ComputeTarget } from './compute-tasks.js';
 

@@ -7,12 +7,12 @@ import {
   type ThreadUser,
   workerUrls,
 } from '../../../runtime/pool/index.js';
-import type { StateDriver, StateListener } from '../state/state-client.js';
-import type { StateServe } from '../state/state-service.js';
-import { type StateThread, StateThreadDriver } from '../state/state-thread-driver.js';
+import type { StateArgument } from '../apply/run-state.js';
+import type { StateDriver, StateListener } from '../apply/state-client.js';
+import type { StateServe } from '../apply/state-service.js';
+import { type StateThread, StateThreadDriver } from '../apply/state-thread-driver.js';
 import type { StateMemory } from './backend.js';
 import type { ComputeMessage, TaskReport } from './compute-tasks.js';
-import type { StateArgument } from './run-state.js';
 
 export const stateThread = new SharedThread({ name: 'state', url: workerUrls.state }, nodeTimers());
 
@@ -60,7 +60,7 @@ export class StateStarter {
     const memory = { ring, control: stateControl.buffer, liveSnapshots: liveSnapshots.buffer };
     const argument: StateArgument = { serve, kernel: this.#kernel, ...memory };
     if (isLight && isFirst && serve.lastIndex <= serve.meta.appliedIndex) {
-      const { MovingState } = await import('./moving-state.js');
+      const { MovingState } = await import('../apply/moving-state.js');
       const moving = new MovingState((...move) => this.#move(...move));
       const driver = new StateThreadDriver(moving, stateControl, nodeTimers(), listener);
       await moving.open(argument);

@@ -11,8 +11,8 @@ import {
   outcomeOf,
   outcomeValue,
 } from '../../../runtime/pool/index.js';
+import { runState, type StateArgument } from '../apply/run-state.js';
 import { type ComputeMessage, runTaskOnDisk } from './compute-tasks.js';
-import { runState, type StateArgument } from './run-state.js';
 
 /**
  * The entry of the thread; it then waits for requests. Part 0 carries compute tasks, and every

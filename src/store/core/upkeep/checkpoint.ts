@@ -1,6 +1,6 @@
 /**
  * Takes a snapshot of the state whenever the log has grown by an interval, and truncates the log up
- * to the oldest snapshot that is kept. state/snapshot-tasks.ts chooses the kind.
+ * to the oldest snapshot that is kept. state-files/snapshot-tasks.ts chooses the kind.
  *
  *   kind    interval                                        kept
  *   copy    the snapshot's size, and 64 MiB at least        two; one on a full disk
@@ -24,7 +24,7 @@ import { limits } from '../../../runtime/config/index.js';
 import { asThemisError } from '../../../storage/blob/index.js';
 import { tablesDamaged } from '../../../storage/tables/index.js';
 import type { Backend } from '../backend/backend.js';
-import type { SnapshotKind } from '../state/snapshot-tasks.js';
+import type { SnapshotKind } from '../state-files/snapshot-tasks.js';
 import { FileConditions } from './file-conditions.js';
 import { ReplacedTables } from './replaced-tables.js';
 

@@ -1,15 +1,15 @@
 /**
  * Verifies in the background the files that an open does not read, so that bit rot is repaired
  * before it exceeds the parity. A pass begins or resumes after each open, and again a day after its
- * end. state/audit-step.ts does the reading. Whenever the state is found to lack a sound source,
- * by the audit or otherwise, snapshots are tried until one succeeds.
+ * end. state-files/audit-step.ts does the reading. Whenever the state is found to lack a sound
+ * source, by the audit or otherwise, snapshots are tried until one succeeds.
  */
 import type { WorkMeter } from '../../../runtime/background/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle } from '../../../runtime/io/index.js';
 import type { AuditProgress } from '../../contract/index.js';
-import type { AuditFinding, AuditPosition, TableFault } from '../state/audit-step.js';
+import type { AuditFinding, AuditPosition, TableFault } from '../state-files/audit-step.js';
 import { AuditLoop, type AuditLoopStep } from './audit-loop.js';
 import type { Checkpoint } from './checkpoint.js';
 import { DeletionCompactor } from './deletion-compactor.js';

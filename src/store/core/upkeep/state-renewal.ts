@@ -24,10 +24,10 @@ import { damageBehind, isDeviceError } from '../../../storage/tables/index.js';
 import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from '../backend/backend.js';
 import type { ComputeTarget } from '../backend/compute-tasks.js';
+import { stateDirectory } from '../folder/state-copy.js';
 import type { LogLocation } from '../log/log-service.js';
 import type { EngineMetrics } from '../metrics/metric-catalog.js';
-import { stateDirectory } from '../state/state-copy.js';
-import type { StateReplay } from '../state/state-rebuild.js';
+import type { StateReplay } from '../recovery/state-rebuild.js';
 import type { StateRepair } from './state-repair.js';
 
 /** Delay before the second attempt; it doubles up to the maximum. */

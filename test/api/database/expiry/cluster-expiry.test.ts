@@ -8,7 +8,7 @@ import { must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { leaderKey, runsKey } from '../../../../src/storage/state/index.js';
 import { groupKey } from '../../../../src/storage/state/records/state-key.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';

@@ -3,9 +3,9 @@
 import { RemoteThemis } from '../../../../src/api/database/remote-themis.js';
 import type { Themis, ThemisOptions } from '../../../../src/index.js';
 import { Caller } from '../../../../src/network/frames/index.js';
-import { RemoteStore } from '../../../../src/network/session/remote-store.js';
-import { serveStore } from '../../../../src/network/session/serve-store.js';
-import { DirectLink } from '../../../../src/network/session/store-link.js';
+import { RemoteStore } from '../../../../src/network/session/store-client/remote-store.js';
+import { DirectLink } from '../../../../src/network/session/store-client/store-link.js';
+import { serveStore } from '../../../../src/network/session/store-server/serve-store.js';
 import { type FramePort, keepProcessAlive, nodeTimers } from '../../../../src/runtime/io/index.js';
 import type { OpenStore } from '../../../../src/store/contract/public-store.js';
 

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { writeBlind } from '../../../../src/cluster/router/routed-transactions.js';
+import { writeBlind } from '../../../../src/cluster/router/transactions/routed-transactions.js';
 import { slotOf } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';

@@ -15,7 +15,7 @@ import {
   needOf,
 } from '../../../../src/cluster/member/failover/fence-rules.js';
 import { validateNodeOptions } from '../../../../src/cluster/member/node-options.js';
-import { Fitness, fitnessBounds } from '../../../../src/cluster/replica/shards/fitness.js';
+import { Fitness, fitnessBounds } from '../../../../src/cluster/replica/driver/fitness.js';
 import {
   type NodeVitals,
   nodeStateText,

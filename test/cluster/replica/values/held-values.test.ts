@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
+import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.js';
 import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';

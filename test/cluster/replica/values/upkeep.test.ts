@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { FragmentUpkeep } from '../../../../src/cluster/replica/values/fragment-upkeep.js';
 import type { LocalFragments } from '../../../../src/cluster/replica/values/local-fragments.js';
-import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
+import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.js';
 import { unmetered } from '../../../../src/runtime/background/index.js';
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';

@@ -1,4 +1,4 @@
-/** The answers of the system to a lock; test/store/core/backend/folder-lock covers the locks. */
+/** The answers of the system to a lock; test/store/core/folder/folder-lock covers the locks. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { constants } from 'node:os';

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { restoreKey } from '../../../../src/store/contract/index.js';
-import type { PlainStore } from '../../../../src/store/core/plain-store.js';
+import type { PlainStore } from '../../../../src/store/core/plain/plain-store.js';
 import { bytes, codeFrom, inFolder, Stepped, stateAt } from './archived.js';
 
 const longMs = 4 * limits.archiveGapMs;

@@ -9,9 +9,9 @@ import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import { LiveSnapshots, StateControl } from '../../../../src/storage/state/index.js';
 import type { SharedDeps } from '../../../../src/store/core/backend/backend.js';
 import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
 import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
-import { stateListenerOf } from '../../../../src/store/core/store.js';
+import { stateListenerOf } from '../../../../src/store/core/shard/store.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 const identity = {

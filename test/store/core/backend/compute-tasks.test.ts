@@ -13,7 +13,7 @@ import {
   runTask,
   type TaskReport,
 } from '../../../../src/store/core/backend/compute-tasks.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { entriesOf, identity, writeSnapshot } from '../../../storage/wal/snapshot-fixture.js';

@@ -14,13 +14,13 @@ import {
   openLevelStore,
   StateControl,
 } from '../../../../src/storage/state/index.js';
-import type { StateArgument } from '../../../../src/store/core/backend/run-state.js';
+import type { StateArgument } from '../../../../src/store/core/apply/run-state.js';
+import { StateClient } from '../../../../src/store/core/apply/state-client.js';
+import { StateThreadDriver } from '../../../../src/store/core/apply/state-thread-driver.js';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
 import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
-import { StateClient } from '../../../../src/store/core/state/state-client.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
-import { prepareState } from '../../../../src/store/core/state/state-prepare.js';
-import { StateThreadDriver } from '../../../../src/store/core/state/state-thread-driver.js';
-import { stateListenerOf } from '../../../../src/store/core/store.js';
+import { prepareState } from '../../../../src/store/core/recovery/state-prepare.js';
+import { stateListenerOf } from '../../../../src/store/core/shard/store.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { recordLength, writeCommandRecord } from '../../../storage/state/commands.js';
 import { folder, openLog } from '../../../storage/wal/log-fixture.js';

@@ -14,7 +14,7 @@ import { folderBytes, nodeClock, nodeTimers } from '../../../../src/runtime/io/i
 import { type SpaceLevel, spaceLevels } from '../../../../src/storage/wal/index.js';
 import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
 import { IdleCleanup } from '../../../../src/store/core/index.js';
-import { openStoreOn } from '../../../../src/store/core/open-store.js';
+import { openStoreOn } from '../../../../src/store/core/plain/open-store.js';
 import { keyAt, load, readers, valueAt } from '../../../crash/large-state.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';

@@ -9,7 +9,7 @@ import { type FileSystem, nodeFileSystem } from '../../../../src/runtime/io/inde
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import { openLevelStore } from '../../../../src/storage/state/index.js';
 import { nextCompactionStep, removeUnusedTables } from '../../../../src/storage/tables/index.js';
-import { ShardSpace } from '../../../../src/store/core/shard-space.js';
+import { ShardSpace } from '../../../../src/store/core/shard/shard-space.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';
 

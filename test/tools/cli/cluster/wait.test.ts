@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ShardTerritory } from '../../../../src/cluster/replica/shards/shard-territory.js';
+import { ShardTerritory } from '../../../../src/cluster/replica/shard/shard-territory.js';
 import { connect, type RunningNode, startNode, type Themis } from '../../../../src/index.js';
 import { Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive, nodeTimers, type Timers } from '../../../../src/runtime/io/index.js';

@@ -1,0 +1,100 @@
+/**
+ * Counts the answers of a client's session in the node's shared resources. Reads and pages of
+ * watches reserve `answers` before they are made. Output of any kind that the client leaves unread
+ * counts as `unreadAnswers`, and its further reads wait. The session ends only if that row is full.
+ */
+import { Deferred, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { type BodyReader, bodyReader } from '../../../runtime/codec/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.js';
+import type { Answerer, Handler, PendingAnswer } from '../../frames/index.js';
+import type { ClientShare, ShareHolding } from '../../resilience/index.js';
+
+type AnswerBody = Uint8Array | undefined;
+
+export class SessionAnswers {
+  readonly #answerer: () => Answerer;
+  readonly #share: () => ClientShare;
+  readonly #timers: Timers;
+  /** Runs while the port has no room. */
+  #timer: TimerHandle | null = null;
+  #unread: ShareHolding | null = null;
+  #pause: Deferred | null = null;
+  #isClosed = false;
+
+  constructor(answerer: () => Answerer, share: () => ClientShare, timers: Timers) {
+    this.#answerer = answerer;
+    this.#share = share;
+    this.#timers = timers;
+  }
+
+  /** For a call that is safe to run twice. */
+  read({ bytes, at, left }: BodyReader, handler: Handler): PendingAnswer {
+    const read = () => {
+      if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The caller is gone.');
+      return handler(bodyReader().reset(bytes, at, at + left)) as Promise<AnswerBody>;
+    };
+    return this.#share().answers?.run({ read, bytesOf, made: this.#made }) ?? read();
+  }
+
+  /** For the page of a watch. A client that misses it reads the same commits by `changes`. */
+  admits(page: Uint8Array): boolean {
+    if (page.length < limits.rpcStalledBytesMin) return true;
+    const memory = this.#share().takeSpare('answers', page.length);
+    if (memory !== null) this.#made(page, memory);
+    return memory !== null;
+  }
+
+  /** Releases the memory when the answer has left, or counts as unread. */
+  readonly #made = (answer: AnswerBody, { release }: ShareHolding): void => {
+    const sent = answer && this.#answerer().whenSent(answer);
+    if (sent) void within(this.#timers, limits.rpcStalledMs, sent).then(release);
+    else release();
+  };
+
+  /** Called when the port has no room. */
+  blocked(): void {
+    if (this.#timer !== null || this.#isClosed || this.#share().client === null) return;
+    const { out } = this.#answerer();
+    const dueBytes = out.sentBytes + out.waitingBytes;
+    this.#timer = this.#timers.after(limits.rpcStalledMs, () => {
+      this.#timer = null;
+      this.#count(out.sentBytes < dueBytes ? out.waitingBytes : 0);
+      if (!out.hasRoom || this.#unread !== null) this.blocked();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#count(0);
+  }
+
+  #count(unreadBytes: number): void {
+    const share = this.#share();
+    this.#unread?.release();
+    this.#unread = null;
+    if (unreadBytes > limits.rpcWaitingBytesMax) this.#pause ??= new Deferred();
+    else {
+      this.#pause?.resolve();
+      this.#pause = null;
+    }
+    if (share.answers !== undefined) share.answers.pause = this.#pause?.promise ?? null;
+    if (unreadBytes === 0) return;
+    const end = (): void => {
+      const message = 'The node is short of memory, and this connection leaves its answers unread.';
+      this.#answerer().close(new ThemisError('THEMIS_UNAVAILABLE', message));
+    };
+    try {
+      this.#unread = share.take('unreadAnswers', unreadBytes);
+      this.#unread.revoke = end;
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_OVERLOADED')) throw error;
+      end();
+    }
+  }
+}
+
+function bytesOf(answer: AnswerBody): number {
+  return answer?.length ?? 0;
+}

@@ -1,0 +1,63 @@
+/** Answers the calls of transactions that run in another process: see store-connection.ts. */
+
+import { nameOf, type ShardPart } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
+import { readBy, type StoreCursor } from '../../../storage/state/index.js';
+import type { ServedLeaders } from '../../../store/contract/index.js';
+import { WaitingCursor } from '../../../store/scans/index.js';
+import type { Handlers } from '../../frames/index.js';
+import { handlersOf } from '../calls/binding.js';
+import type { ServedCalls } from '../server/served-calls.js';
+
+export function leaderHandlers(leaders: ServedLeaders, calls: ServedCalls): Handlers {
+  const { queues } = leaders;
+  const open = async (shard: number, range: KeyRange, wallMs?: number): Promise<StoreCursor> => {
+    const pinned = await leaders.pin(shard);
+    try {
+      const cursor = pinned.iterate(range, wallMs);
+      const close = () => cursor.close().finally(() => pinned.release());
+      return { ...readBy(cursor, (count) => cursor.nextv(count)), close };
+    } catch (error) {
+      pinned.release();
+      throw error;
+    }
+  };
+  return handlersOf({
+    trackReads: (shard, request) => leaders.track(shard, request),
+    checkTracked: (shard, reads) => leaders.checkReads(shard, reads),
+    confirmTracked: (shard, reads) => leaders.confirmReads(shard, reads),
+    openPinnedCursor: (shard, number, range, wallMs) => {
+      const cursor = new WaitingCursor(open(shard, range, wallMs));
+      calls.addCursor(number, cursor, range, calls.holder('transaction'));
+    },
+    holdTurn: async (shard, number, keys) => {
+      const turn = await leaders.takeTurn(shard, keys);
+      if (turn !== null) calls.keep(number, { close: turn.leave });
+      return turn?.ticket ?? null;
+    },
+    holdLocalTurn: async (number, { keys }) => {
+      calls.keep(number, { close: await queues.take([...keys]) });
+    },
+    commitAtOwner: async (hasTurn, wantsVersion, transaction) => {
+      const { parts } = transaction;
+      const free = hasTurn || queues.isEmpty ? null : queues.whenEnded(parts.flatMap(namesIn));
+      if (free !== null) {
+        // An attempt that has conflicted already joins the queue without waiting for its end.
+        await Promise.all(parts.map(({ shard, reads }) => leaders.checkReads(shard, reads)));
+        await free;
+      }
+      // A turn takes two round trips, which outlast a fast sync. So its commit waits for the next.
+      const canWait = hasTurn && parts.some(({ operations }) => queues.hasWaiterOn(operations));
+      let version = 0;
+      const onVersion = (proposed: number): void => {
+        version = proposed;
+      };
+      await leaders.commit({ ...transaction, canWait, ...(wantsVersion && { onVersion }) });
+      return version;
+    },
+  });
+}
+
+function namesIn({ reads, operations }: ShardPart): string[] {
+  return [...(reads.tracked?.keys ?? []), ...operations.map(({ key }) => nameOf(key))];
+}

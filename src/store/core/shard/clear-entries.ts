@@ -1,0 +1,251 @@
+/**
+ * Deletes keys in bounded batches, except keys that were written after a given version.
+ *
+ * While nothing is written to the part of the range that remains, a clear reads only its keys.
+ * After such a write, it also reads the version of each key.
+ */
+
+import { type KeySpan, nameOf, type Reader, spanOf } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
+import {
+  bufferOf,
+  isThemisError,
+  KiB,
+  messageOf,
+  must,
+  ThemisError,
+} from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import {
+  type EntryForm,
+  isReserved,
+  nextIn,
+  type StoreCursor,
+  type VersionedReader,
+} from '../../../storage/state/index.js';
+import { inFittingBatches } from '../../writes/index.js';
+import type { Backend } from '../backend/backend.js';
+import type { Committer } from '../commit/committer.js';
+import type { EngineMetrics } from '../metrics/metric-catalog.js';
+import type { StoreShard } from './store-shard.js';
+
+interface ClearedStore {
+  readonly committer: Committer;
+  readonly reader: Pick<VersionedReader, 'newestVersions'>;
+  readonly transactionShard: Pick<StoreShard, 'termIndex' | 'proposedVersion'>;
+  readonly ballot: number;
+}
+
+interface ClearedRange {
+  readonly range: KeyRange;
+  /** A cursor over `range`. */
+  readonly cursor: StoreCursor;
+  /** Keys that were written after this version are kept. */
+  readonly upTo: number;
+  readonly limit: number;
+}
+
+/** Maximum keys that one batch deletes. */
+const keysMax = 1000;
+/** A batch takes no further page once its keys have this size. */
+const keyBytesMax = 64 * KiB;
+const keysOnly: EntryForm = { keys: 'bytes', values: 'unused' };
+
+/** Deletes the first `limit` keys of the cursor, and closes it. Returns the number deleted. */
+export async function clearEntries(
+  store: ClearedStore,
+  metrics: EngineMetrics,
+  { range, cursor, upTo, limit }: ClearedRange,
+): Promise<number> {
+  const rest = new UnwrittenRest(store, range, upTo);
+  let deleted = 0;
+  const deleteBatch = async (keys: readonly Uint8Array[]): Promise<void> => {
+    const isDeleted = await rest.tryToDelete(metrics, keys);
+    deleted += isDeleted ? keys.length : await deleteOlder(store, metrics, keys, upTo);
+  };
+  try {
+    for (let left = limit; left > 0;) {
+      const keys = await nextKeys(cursor, Math.min(left, keysMax));
+      if (keys.length === 0) break;
+      left -= keys.length;
+      await inFittingBatches(keys, deleteBatch);
+    }
+  } finally {
+    rest.end();
+    await cursor.close();
+  }
+  return deleted;
+}
+
+/** Joins several pages, since a page of long values has few keys. None only at the end. */
+async function nextKeys(cursor: StoreCursor, count: number): Promise<Uint8Array[]> {
+  const keys: Uint8Array[] = [];
+  for (let bytes = 0; keys.length < count && bytes < keyBytesMax;) {
+    const entries = await nextIn(cursor, keysOnly, count - keys.length);
+    if (entries.length === 0) break;
+    for (const [key] of entries) {
+      keys.push(key as Uint8Array);
+      bytes += key.length;
+    }
+  }
+  return keys;
+}
+
+/** Follows the writes after a version, until one may have reached the rest of a cleared range. */
+class UnwrittenRest {
+  readonly #store: ClearedStore;
+  readonly #span: KeySpan;
+  readonly #isReverse: boolean;
+  readonly #ballot: number;
+  /** The rest has no write between the clear's version and that of this reader. */
+  #reader: Reader | null;
+
+  constructor(store: ClearedStore, range: KeyRange, version: number) {
+    const { termIndex, proposedVersion } = store.transactionShard;
+    this.#store = store;
+    this.#span = spanOf(range);
+    this.#isReverse = range.reverse === true;
+    this.#ballot = store.ballot;
+    // The writes of a former leader were not recorded here.
+    const isOfTerm = termIndex <= version && version <= proposedVersion;
+    this.#reader = isOfTerm ? store.committer.beginTransaction(version) : null;
+  }
+
+  /** Deletes the next keys of the range. False, from then on, if the rest may have been written. */
+  async tryToDelete(metrics: EngineMetrics, keys: readonly Uint8Array[]): Promise<boolean> {
+    const [store, reader] = [this.#store, this.#reader];
+    if (reader === null) return false;
+    const { committer } = store;
+    const first = nameOf(must(keys[0], 'a batch has a key'));
+    const rest = this.#isReverse ? { ...this.#span, high: first } : { ...this.#span, low: first };
+    let index = 0;
+    const isDeleted = await deleteIf(store, metrics, keys, () => {
+      const isUnwritten = committer.recentWrites.isUnchanged(reader.version, {
+        keys: [],
+        spans: [rest],
+      });
+      // Without a reader, the batch's own keys are not recorded.
+      this.end();
+      index = store.transactionShard.proposedVersion + 1;
+      return isUnwritten && store.ballot === this.#ballot;
+    });
+    if (isDeleted && store.ballot === this.#ballot)
+      this.#reader = committer.beginTransaction(index);
+    return isDeleted;
+  }
+
+  end(): void {
+    if (this.#reader !== null) this.#store.committer.recentWrites.end(this.#reader);
+    this.#reader = null;
+  }
+}
+
+/** Deletes the keys that were not written after version `upTo`; returns their number. */
+export async function deleteOlder(
+  store: ClearedStore,
+  metrics: EngineMetrics,
+  keys: readonly Uint8Array[],
+  upTo: number,
+): Promise<number> {
+  let total = 0;
+  await inFittingBatches(keys, async (batch) => {
+    let deleted: number | null = null;
+    while (deleted === null) deleted = await tryToDelete(store, metrics, batch, upTo);
+    total += deleted;
+  });
+  return total;
+}
+
+/** Returns null, and deletes nothing, if one of the keys was written concurrently. */
+async function tryToDelete(
+  store: ClearedStore,
+  metrics: EngineMetrics,
+  keys: readonly Uint8Array[],
+  upTo: number,
+): Promise<number | null> {
+  const { committer, reader } = store;
+  const { recentWrites } = committer;
+  const begun = committer.beginTransaction();
+  try {
+    const versions = await reader.newestVersions(keys);
+    const old = keys.filter((_, at) => must(versions[at], 'one for each key') <= upTo);
+    if (old.length === 0) return 0;
+    const reads = { keys: old.map(nameOf), spans: [] };
+    const isUnchanged = () => recentWrites.isUnchanged(begun.version, reads);
+    return (await deleteIf(store, metrics, old, isUnchanged)) ? old.length : null;
+  } finally {
+    recentWrites.end(begun);
+  }
+}
+
+/** Deletes the keys if the condition holds in the tick of the proposal, and returns whether it did. */
+async function deleteIf(
+  { committer }: ClearedStore,
+  metrics: EngineMetrics,
+  keys: readonly Uint8Array[],
+  condition: () => boolean,
+): Promise<boolean> {
+  let holds = true;
+  const check = (): void => {
+    holds = condition();
+    if (!holds)
+      throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'A key was written meanwhile.');
+  };
+  const operations = keys.map((key) => ({ type: 'del', key }) as const);
+  let written: Promise<void> | undefined;
+  try {
+    // Bypasses the ValueWriter, which would queue it after writes called later than the clear.
+    written = committer.writeChecked(operations, { check });
+    await written;
+    return true;
+  } catch (error) {
+    if (!holds) return false;
+    // The committer counts rejections in the metrics, but not the errors that it throws.
+    const isCounted = written !== undefined || isThemisError(error, 'THEMIS_BATCH_TOO_LARGE');
+    if (!isCounted) metrics.countFailure(error);
+    throw error;
+  }
+}
+
+interface RecordedClear {
+  /** Null in a store without replicas. */
+  readonly shard: number | null;
+  readonly what: KeyRange | readonly Uint8Array[];
+  /** The name and address of a caller in another process. */
+  readonly client?: string | undefined;
+}
+
+/**
+ * Runs a clear and records it as an event. The event has the start time, which is the point to
+ * restore to if the clear was a mistake. `clear` resolves with the number of deleted keys.
+ */
+export async function recordedClear(
+  { events, clock }: Pick<Backend, 'events' | 'clock'>,
+  { shard, what, client }: RecordedClear,
+  clear: () => Promise<number>,
+): Promise<number> {
+  const began = new Date(clock.wallMs()).toISOString();
+  const range: KeyRange = Array.isArray(what) ? {} : (what as KeyRange);
+  const [from, to] = [keyText(range.gte ?? range.gt), keyText(range.lte ?? range.lt)];
+  const place = shard === null ? '' : ` in shard ${shard}`;
+  const bounds = (from === null ? '' : ` from "${from}"`) + (to === null ? '' : ` to "${to}"`);
+  const by = client === undefined ? '' : ` by ${client}`;
+  const subject = `A clear${bounds}${place}, begun at ${began}${by},`;
+  const details = { shard, from, to, began, ...(client !== undefined && { client }) };
+  try {
+    const keys = await clear();
+    const message = `${subject} deleted ${keys === 1 ? '1 key' : `${keys} keys`}.`;
+    events.record(keys === 0 ? 'debug' : 'info', 'keys cleared', message, { ...details, keys });
+    return keys;
+  } catch (error) {
+    events.record('warn', 'clear interrupted', `${subject} stopped: ${messageOf(error)}`, details);
+    throw error;
+  }
+}
+
+/** A range without an upper bound ends at the reserved keys. */
+function keyText(key: Uint8Array | undefined): string | null {
+  if (key === undefined || key.length === 0 || isReserved(key)) return null;
+  const text = bufferOf(key).toString('utf8', 0, limits.eventKeyBytesMax);
+  return key.length > limits.eventKeyBytesMax ? `${text}...` : text;
+}
