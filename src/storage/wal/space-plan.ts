@@ -138,7 +138,10 @@ export function levelWithState(measured: SpaceLevel, isStateFull: boolean): Spac
   return (measured | (isStateFull ? deletesOnly : ok)) as SpaceLevel;
 }
 
-/** Before a log runs there is no plan. Its pools are released if the opens may not fit without. */
+/**
+ * Whether to release a log's pools before it opens, when no plan exists yet: true if the disk is
+ * full, and also lacks the space that `opens` concurrent opens may need.
+ */
 export function releasesForOpens(
   { freeBytes, neededBytes }: Pick<SpaceMeasure, 'freeBytes' | 'neededBytes'>,
   opens: number,

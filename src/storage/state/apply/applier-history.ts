@@ -8,7 +8,7 @@
  * versions than there are live snapshots.
  *
  * No batch is applied during a step of pruning, so each step is bounded. It visits the keys of the
- * snapshots that were closed (pinned-keys.ts). After a long snapshot, a pass visits all lists.
+ * snapshots that were closed (`PinnedKeys`). After a long snapshot, a pass visits all lists.
  *
  * Blobs that a value names live as long as the value, in the state or in the history; then they
  * leave the registry.

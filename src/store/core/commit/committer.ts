@@ -8,8 +8,9 @@
  *   4  settle    `committed` resolves the writes in the order of their indexes
  *
  * If no write is waiting, steps 1 to 3 run within the call, and the batch is copied only once. The
- * four entries differ only in when the batch is final: `put` and `write` at the call, `writeAt`
- * once its index is known, `writeChecked` after a check in the tick of step 3.
+ * entries differ in when the batch is final: `put` and `write` at the call, `writeAt` once its
+ * index is known, `writeChecked` after a check in the tick of step 3. `writeAtOnce` is a `write`
+ * that returns null instead of waiting.
  *
  * A write that cannot be proposed waits in one of three queues (write-queues.ts). `roomFreed`
  * drains them in this order:
