@@ -6,8 +6,8 @@ import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { clusterBackendsFor } from '../../src/api/database/open-replicas.js';
-import type { GroupListener } from '../../src/cluster/replica/driver/hosted-replica.js';
-import { ReplicaNode } from '../../src/cluster/replica/driver/replica-node.js';
+import type { GroupListener } from '../../src/cluster/replica/driver/driven-group.js';
+import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
 import { ThemisError } from '../../src/runtime/base/index.js';
 import { limits, type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.js';
 import type { Network } from '../../src/runtime/io/index.js';
@@ -56,7 +56,7 @@ const silent: GroupListener = {
 };
 
 interface IdleNode {
-  readonly node: ReplicaNode;
+  readonly node: NodeDriver;
   close(): Promise<void>;
 }
 
@@ -116,17 +116,17 @@ async function startNode(
   const { clock, timers, random } = backend;
   const { kernel } = backend.kernel;
   const ports = { log, kernel, clock, timers, random, transport };
-  const node = new ReplicaNode({ self: name, clusterId, boot, ballotCeiling, ...ports });
+  const node = new NodeDriver({ self: name, clusterId, boot, ballotCeiling, ...ports });
   return { node, close: () => closeNode(node, log, backend) };
 }
 
-async function closeNode(node: ReplicaNode, log: Log, backend: Backend): Promise<void> {
+async function closeNode(node: NodeDriver, log: Log, backend: Backend): Promise<void> {
   node.stop();
   await log.close();
   await backend.close();
 }
 
-function host(node: ReplicaNode, groups: number): void {
+function host(node: NodeDriver, groups: number): void {
   const recovered = firstGroup(firstMembership(self));
   for (let group = 0; group < groups; group++)
     node.addGroup({ group, recovered, listener: silent });

@@ -41,11 +41,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "a leader does not poll its log at a follower's answer",
-    file: 'src/cluster/replica/driver/replica-node.js',
+    file: 'src/cluster/replica/driver/node-driver.js',
     find: `if (this.isRunning)
                 log.poll();`,
     replace: ``,
-    test: 'test/cluster/replica/driver/replica-node.test.js',
+    test: 'test/cluster/replica/driver/node-driver.test.js',
     expects: 'a leader with one follower commits at its answer',
   },
   {
@@ -588,7 +588,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a new leader serves before its state has all that is committed',
-    file: 'src/cluster/replica/shard/shard-replica.js',
+    file: 'src/cluster/replica/shard/open-replica.js',
     find: 'await state.client.tryToApply(committedIndex);',
     replace: 'true;',
     test: 'test/cluster/replica/repair/state-failures.test.js',
@@ -633,7 +633,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a replica serves a state that a quorum does not have',
-    file: 'src/cluster/replica/supervisor/replica-host.js',
+    file: 'src/cluster/replica/host/shard-host.js',
     find: `this.#failure.diverged(index);
         this.#stopServing();`,
     replace: '',

@@ -157,8 +157,8 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a leader reads without confirming that it leads',
-    file: 'src/cluster/replica/shard/shard-replica.js',
-    find: 'node.readIndex(group).then(resolve, reject);',
+    file: 'src/cluster/replica/shard/open-replica.js',
+    find: 'driver.readIndex(group).then(resolve, reject);',
     replace: 'resolve(this.log.committedIndex);',
     words: 'deposed-leader-read',
     checks: ['registers'],

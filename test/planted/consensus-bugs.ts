@@ -192,14 +192,14 @@ const driver: readonly SimulatedBug[] = [
     `...(isSyncedByFlag(mode) && { sync: mode }),`,
     '',
   ]),
-  bug('time is what the wall clock says', 'cluster/replica/driver/replica-node.js', [
+  bug('time is what the wall clock says', 'cluster/replica/driver/node-driver.js', [
     `this.#node.step(event, this.#options.clock.monotonicMs(), effects);`,
     `this.#node.step(event, this.#options.clock.wallMs(), effects);`,
   ]),
   bug(
     'the driver asks for entries that a snapshot has taken over',
-    'cluster/replica/driver/replica-node.js',
-    [`hosted.skipTo(event.index);`, ``],
+    'cluster/replica/driver/node-driver.js',
+    [`driven.skipTo(event.index);`, ``],
   ),
 ];
 

@@ -27,8 +27,8 @@ export const engineBugs: readonly SimulatedBug[] = [
     edits: [
       baseInMemory,
       {
-        file: 'src/cluster/replica/driver/replica-node.js',
-        find: 'hosted.continuesSnapshot',
+        file: 'src/cluster/replica/driver/node-driver.js',
+        find: 'driven.continuesSnapshot',
         replace: 'true',
       },
     ],
@@ -71,7 +71,7 @@ export const engineBugs: readonly SimulatedBug[] = [
   ),
   bug(
     'a state is left as it is when a snapshot is installed',
-    'src/cluster/replica/supervisor/replica-host.js',
+    'src/cluster/replica/host/shard-host.js',
     `this.#prepared = await prepare(backend, setting, logStart);`,
     ``,
   ),

@@ -8,7 +8,7 @@ const simulated = 'test/simulation/nodes/range-repair.test.js';
 export const repairBugs: readonly PlantedBug[] = [
   {
     name: 'a learner votes before it has the rest of its copy',
-    file: 'src/cluster/replica/supervisor/replica-host.js',
+    file: 'src/cluster/replica/host/shard-host.js',
     find: 'this.#exchange.isWhole(member)',
     replace: 'true',
     test: 'test/simulation/nodes/catch-up.test.js',
@@ -43,7 +43,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a replica without a state drops entries',
-    file: 'src/cluster/replica/supervisor/replica-host.js',
+    file: 'src/cluster/replica/host/shard-host.js',
     find: '(isActive && !lacksSpace)',
     replace: 'false',
     test: simulated,

@@ -2,14 +2,14 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
-import { ReplicaNode } from '../../src/cluster/replica/driver/replica-node.js';
+import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
 import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.js';
 import { LiveSnapshots } from '../../src/storage/state/index.js';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
-const nodes = new Set<ReplicaNode>();
-const { addGroup } = ReplicaNode.prototype;
-ReplicaNode.prototype.addGroup = function (this: ReplicaNode, group) {
+const nodes = new Set<NodeDriver>();
+const { addGroup } = NodeDriver.prototype;
+NodeDriver.prototype.addGroup = function (this: NodeDriver, group) {
   nodes.add(this);
   return addGroup.call(this, group);
 };
@@ -18,7 +18,7 @@ ReplicaNode.prototype.addGroup = function (this: ReplicaNode, group) {
 LeaderTransfers.prototype.balance = () => undefined;
 LeaderTransfers.prototype.offSlowDisk = () => undefined;
 
-function leaderOf(group: number): ReplicaNode | undefined {
+function leaderOf(group: number): NodeDriver | undefined {
   for (const node of nodes) if (!node.isRunning) nodes.delete(node);
   return [...nodes].find((node) => {
     const role = node.replica(group)?.role;

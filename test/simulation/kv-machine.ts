@@ -3,8 +3,8 @@
  * answered. Its snapshots are files of the node's disk, and travel to members in parts.
  */
 
-import type { GroupListener } from '../../src/cluster/replica/driver/hosted-replica.js';
-import type { ReplicaNode } from '../../src/cluster/replica/driver/replica-node.js';
+import type { GroupListener } from '../../src/cluster/replica/driver/driven-group.js';
+import type { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
 import {
   type BaseRecord,
   decodeMembership,
@@ -72,7 +72,7 @@ const stallMs = 700;
 export class KvMachine implements GroupListener {
   readonly #host: MachineHost;
   readonly #path: string;
-  #node: ReplicaNode | null = null;
+  #driver: NodeDriver | null = null;
   #values = new Map<string, string>();
   /** Of all keys with their values, in any order. */
   #valuesHash = 0;
@@ -99,8 +99,8 @@ export class KvMachine implements GroupListener {
     if (bytes !== null) this.#load(bytes);
   }
 
-  attach(node: ReplicaNode): void {
-    this.#node = node;
+  attach(driver: NodeDriver): void {
+    this.#driver = driver;
   }
 
   get index(): number {
@@ -169,7 +169,7 @@ export class KvMachine implements GroupListener {
 
   /** Takes a snapshot, and lets the log go up to it. */
   compactionWanted(): void {
-    const node = this.#node;
+    const node = this.#driver;
     const replica = node?.replica(this.#host.group);
     if (node === null || replica === undefined || this.#index === 0) return;
     if (this.#newest !== null && this.#newest.index === this.#index) return;
@@ -185,18 +185,18 @@ export class KvMachine implements GroupListener {
   }
 
   async readEntries(_to: number, first: number): Promise<EntryBlock | null> {
-    const replica = this.#node?.replica(this.#host.group);
+    const replica = this.#driver?.replica(this.#host.group);
     const last = replica?.nameAt(replica.firstIndex - 1) ?? null;
     return last === null ? null : this.#host.readEntries(first, last);
   }
 
   sendSnapshot(to: number): void {
-    const firstIndex = this.#node?.replica(this.#host.group)?.firstIndex ?? 0;
+    const firstIndex = this.#driver?.replica(this.#host.group)?.firstIndex ?? 0;
     // One that the log does not follow any more would help nobody.
     if ((this.#newest?.index ?? 0) < firstIndex - 1) this.compactionWanted();
     const stored = this.#newest;
     if (stored === null) {
-      this.#node?.snapshotEnded(this.#host.group, to, false);
+      this.#driver?.snapshotEnded(this.#host.group, to, false);
       return;
     }
     this.#sending.set(to, { bytes: this.#bytesOf(stored), stored, offset: 0, parts: 0 });
@@ -208,7 +208,7 @@ export class KvMachine implements GroupListener {
     if (sending === undefined || sending.stored.index !== message.index) return;
     if (message.installed) {
       this.#sending.delete(from.node);
-      this.#node?.snapshotEnded(this.#host.group, from.node, true);
+      this.#driver?.snapshotEnded(this.#host.group, from.node, true);
       return;
     }
     if (message.receivedBytes <= sending.offset) return;
@@ -231,7 +231,7 @@ export class KvMachine implements GroupListener {
     const isWhole = incoming.size === totalBytes;
     if (isWhole && !this.#install(incoming.bytes)) return;
     if (isWhole) this.#incoming = null;
-    this.#node?.send(from.node, {
+    this.#driver?.send(from.node, {
       type: 'snapshotProgress',
       group,
       ballot: message.ballot ?? 0,
@@ -302,12 +302,12 @@ export class KvMachine implements GroupListener {
   #sendPart(to: number): void {
     const sending = this.#sending.get(to);
     const { group, kernel, timers } = this.#host;
-    const role = this.#node?.replica(group)?.role;
+    const role = this.#driver?.replica(group)?.role;
     if (sending === undefined || role?.kind !== 'leader') return;
     const { bytes, offset, stored } = sending;
     const part = bytes.subarray(offset, offset + partBytes);
     const parts = ++sending.parts;
-    this.#node?.send(to, {
+    this.#driver?.send(to, {
       type: 'snapshot',
       group,
       ballot: role.ballot,
@@ -322,7 +322,7 @@ export class KvMachine implements GroupListener {
     timers.after(stallMs, () => {
       if (this.#sending.get(to) !== sending || sending.parts !== parts) return;
       this.#sending.delete(to);
-      this.#node?.snapshotEnded(group, to, false);
+      this.#driver?.snapshotEnded(group, to, false);
     });
   }
 
@@ -338,7 +338,7 @@ export class KvMachine implements GroupListener {
     const { index, ballot: entryBallot, chain, membership } = stored;
     const sessions = Buffer.from(stored.sessions, 'base64');
     const what = { index, entryBallot, chain, membership, sessions };
-    this.#node?.snapshotInstalled(this.#host.group, { type: 'snapshotInstalled', ...what });
+    this.#driver?.snapshotInstalled(this.#host.group, { type: 'snapshotInstalled', ...what });
     return true;
   }
 

@@ -4,7 +4,7 @@
  */
 
 import { type FitnessBounds, fitnessBounds } from '../../src/cluster/replica/driver/fitness.js';
-import { ReplicaNode } from '../../src/cluster/replica/driver/replica-node.js';
+import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
 import {
   type ConnectivityTiming,
   type ConsensusTiming,
@@ -76,7 +76,7 @@ export interface NodeAround {
 export class SimNode {
   readonly name: MemberName;
   readonly machines = new Map<number, KvMachine>();
-  readonly replica: ReplicaNode;
+  readonly replica: NodeDriver;
   /** Factor on the time that a sync takes. */
   slowness = 1;
   isAlive = true;
@@ -121,7 +121,7 @@ export class SimNode {
     );
     this.#close = () => transport.close();
     const { boot, ballotCeiling } = report;
-    this.replica = new ReplicaNode({
+    this.replica = new NodeDriver({
       self: name,
       clusterId,
       boot,

@@ -51,7 +51,8 @@ import {
 import type { WriteThrottle } from '../../store/writes/index.js';
 import { DiskRoom, type PeerDisks } from './driver/disk-room.js';
 import { fitnessBoundsFor } from './driver/fitness.js';
-import { ReplicaNode } from './driver/replica-node.js';
+import { NodeDriver } from './driver/node-driver.js';
+import type { ShardHost } from './host/shard-host.js';
 import { markDiverged } from './last-copy.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
@@ -61,7 +62,6 @@ import type { NodeTelemetry } from './node-telemetry.js';
 import { ReplicationMeter } from './replication-meter.js';
 import { portsOf } from './sealed-file.js';
 import { ReplicaService } from './service/replica-service.js';
-import type { ReplicaHost } from './supervisor/replica-host.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
@@ -112,9 +112,9 @@ export interface OpenedNode {
   readonly report: LogReport;
   readonly largeValues: LargeValues;
   /** The node appends to this list, in which its large values look for snapshots. */
-  readonly hosts: ReplicaHost[];
+  readonly hosts: ShardHost[];
   /** Opens the host of an additional group. */
-  readonly openHost: (group: number) => Promise<ReplicaHost>;
+  readonly openHost: (group: number) => Promise<ShardHost>;
   readonly recovered: Map<number, RecoveredGroup>;
   /** The groups whose state no file of the node had. */
   readonly lostStates: ReadonlySet<number>;
@@ -133,14 +133,14 @@ export class ClusterNode {
   readonly report: LogReport;
   readonly replication: ReplicationMeter;
   readonly openMs: number;
-  readonly #hosts: ReplicaHost[];
+  readonly #hosts: ShardHost[];
   /** By the number of the shard. */
   readonly #services = new Map<number, ShardService>();
   readonly #options: ClusterNodeOptions;
   readonly #opened: OpenedNode;
   readonly #log: Log;
   readonly #recovered: OpenedNode['recovered'];
-  #replicaNode: ReplicaNode | null = null;
+  #driver: NodeDriver | null = null;
   readonly #rest: NodeRest;
   #isStarted = false;
   #transport: Transport | null = null;
@@ -191,7 +191,7 @@ export class ClusterNode {
   }
 
   /** Every group, by number. */
-  get hosts(): readonly ReplicaHost[] {
+  get hosts(): readonly ShardHost[] {
     return this.#hosts;
   }
 
@@ -221,21 +221,21 @@ export class ClusterNode {
     const recovered = this.#recovered.get(group) ?? firstGroup(firstMembership(founders));
     const host = await this.#opened.openHost(group);
     try {
-      const node = must(this.#replicaNode, 'a node that runs has replicas');
-      const join = await host.open(node, recovered);
+      const driver = must(this.#driver, 'a node that runs has replicas');
+      const join = await host.open(driver, recovered);
       join();
     } catch (error) {
       await host.close();
       throw error;
     }
     this.#hosts.push(host);
-    await host.node.whenJournalled(group);
+    await host.driver.whenJournalled(group);
   }
 
   /** Committed entries that this node has not applied yet, over all groups. */
   get applyLag(): number {
     return this.hosts.reduce((sum, { group, appliedIndex }) => {
-      const committed = this.#replicaNode?.replica(group)?.commitIndex ?? 0;
+      const committed = this.#driver?.replica(group)?.commitIndex ?? 0;
       return sum + Math.max(0, committed - appliedIndex);
     }, 0);
   }
@@ -268,7 +268,7 @@ export class ClusterNode {
 
   /** An upper bound on the entries of the group that this node has ever accepted. */
   logEnd(group: number): LogEnd {
-    const replica = this.#replicaNode?.replica(group);
+    const replica = this.#driver?.replica(group);
     const recovered = this.#recovered.get(group);
     let last: LogEnd = logStart;
     if (replica !== undefined) last = replica.nameAt(replica.nextIndex - 1) ?? unknownEnd;
@@ -343,12 +343,12 @@ export class ClusterNode {
     return sumOfAudits(this.hosts.flatMap(({ replica }) => replica?.audit.progress ?? []));
   }
 
-  get replicaNode(): ReplicaNode | null {
-    return this.#replicaNode;
+  get driver(): NodeDriver | null {
+    return this.#driver;
   }
 
   get isRunning(): boolean {
-    return this.#replicaNode?.isRunning === true;
+    return this.#driver?.isRunning === true;
   }
 
   /** The failure that stopped the node, or null. */
@@ -363,7 +363,7 @@ export class ClusterNode {
   async start(forced: ReadonlyMap<number, ForcedGroup> = new Map()): Promise<void> {
     const { backend, membership, network, options, timing } = this.#options;
     const { clock, timers, random } = backend;
-    assert(this.#replicaNode === null, 'a node is started once');
+    assert(this.#driver === null, 'a node is started once');
     // After an unknown end or a forced log, new records may contradict those in the missing files.
     const failure = this.areEndsKnown && forced.size === 0 ? null : this.giveUpMissing();
     if (failure !== null) throw failure;
@@ -374,7 +374,7 @@ export class ClusterNode {
     const adaptive = { minMs, maxMs: limits.adaptiveTimeoutMsMax };
     const transport = network.connect(this.self.node);
     this.#transport = transport;
-    this.#replicaNode = new ReplicaNode({
+    this.#driver = new NodeDriver({
       self: this.self,
       clusterId: packetIdOf(membership.clusterId),
       boot: this.report.boot,
@@ -398,31 +398,31 @@ export class ClusterNode {
       endOfTurn: (task) => backend.endOfTurn(task),
       failed: (error) => this.#failed(error),
     });
-    const node = this.#replicaNode;
+    const driver = this.#driver;
     const joins: (() => void)[] = [];
     await inParallel(this.hosts.length, limits.statesOpenedAtOnce, async (group) => {
       const host = must(this.hosts[group], 'every group has a host');
       const force = forced.get(group);
       const known = force?.recovered ?? this.#recovered.get(group);
       const recovered = known ?? firstGroup(firstMembership(foundersOf(group, membership)));
-      joins[group] = await host.open(node, recovered, force?.records);
+      joins[group] = await host.open(driver, recovered, force?.records);
       const own = this.#recovered.get(group);
       if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
     });
     await this.largeValues.fragments.admit();
     // Join only now: opening states keeps the disk so busy that a leader would have to step down.
-    if (!options.readOnly && node.isRunning) this.#rest.start(node);
+    if (!options.readOnly && driver.isRunning) this.#rest.start(driver);
     for (const join of joins) join();
     this.#isStarted = true;
-    for (const { group } of this.hosts) await node.whenJournalled(group);
+    for (const { group } of this.hosts) await driver.whenJournalled(group);
   }
 
   /** Stops without notice to the other nodes, as a crash would; then releases its resources. */
   async stop(): Promise<void> {
-    const hasRun = this.#replicaNode !== null && this.#failure === null;
-    this.#replicaNode?.stop();
+    const hasRun = this.#driver !== null && this.#failure === null;
+    this.#driver?.stop();
     for (const { replica } of this.hosts) replica?.stopValueRepair();
-    void this.#replicaNode?.room?.disk.close();
+    void this.#driver?.room?.disk.close();
     this.#rest.close();
     this.#transport?.close();
     this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
@@ -436,15 +436,15 @@ export class ClusterNode {
 
   /** See NodeRest.beforeStop. Never rejects, since it only saves work. */
   async shortenLog(): Promise<void> {
-    const node = this.#replicaNode;
-    if (node?.isRunning !== true || this.#log.spaceLevel > spaceLevels.ok) return;
+    const driver = this.#driver;
+    if (driver?.isRunning !== true || this.#log.spaceLevel > spaceLevels.ok) return;
     const { linkedSegmentsMax = Number.POSITIVE_INFINITY } = this.#segmentLimits;
-    await outcomeOf(() => this.#rest.beforeStop(node, linkedSegmentsMax));
+    await outcomeOf(() => this.#rest.beforeStop(driver, linkedSegmentsMax));
   }
 
   #failed(error: ThemisError): void {
     const { backend, directory } = this.#options;
-    const hasDiverged = this.#replicaNode?.hasDiverged === true;
+    const hasDiverged = this.#driver?.hasDiverged === true;
     this.#failure = hasDiverged ? markDiverged(backend.fileSystem, directory, error) : error;
     this.#rest.close();
     this.#options.failed(this.#failure);
@@ -501,8 +501,8 @@ export class ClusterNode {
       disk,
       peers: disks,
       groups: () => this.hosts.length,
-      membersOf: (group) => this.#replicaNode?.replica(group)?.membership.members ?? [],
-      hears: (node) => this.#replicaNode?.hears(node) === true,
+      membersOf: (group) => this.#driver?.replica(group)?.membership.members ?? [],
+      hears: (node) => this.#driver?.hears(node) === true,
     });
   }
 }

@@ -6,7 +6,7 @@
  *   values/      large values, as fragments on the devices of several nodes
  *   shard/       the store of one replica, and the duties of its leader
  *   repair/      restores a failed or lagging state: from the log, from ranges or from a full copy
- *   supervisor/  owns the folder of one replica, and reopens its store after a repair
+ *   host/        owns the folder of one replica, and reopens its store after a repair
  *   service/     answers the calls of routers for one shard
  *
  * Invariants: a node sends no promise or acknowledgement before its log has synced it.
@@ -23,6 +23,9 @@ export {
   hasReplica,
   type OpenedLogs,
 } from './group-logs.js';
+export { isDamage, stoppedError } from './host/open-errors.js';
+export { eraseReplica, unreadyReplica } from './host/replica-erasure.js';
+export { ShardHost } from './host/shard-host.js';
 export { divergedName, hasDiverged, refuseDiverged } from './last-copy.js';
 export { readLogEnds } from './log-ends.js';
 export {
@@ -42,10 +45,7 @@ export { type NodeMachine, nodeMachine } from './node-machine.js';
 export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 export { observeNodes } from './observe-nodes.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
-export { ShardReplica } from './shard/shard-replica.js';
-export { isDamage, stoppedError } from './supervisor/open-errors.js';
-export { eraseReplica, unreadyReplica } from './supervisor/replica-erasure.js';
-export { ReplicaHost } from './supervisor/replica-host.js';
+export { OpenReplica } from './shard/open-replica.js';
 export { isSameMember } from './unsafe-recover.js';
 export { tooWideFor } from './values/cluster-code.js';
 export { eraseFragments } from './values/fragment-erasure.js';

@@ -19,7 +19,7 @@ import {
   Waiters,
 } from '../../runtime/base/index.js';
 import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
-import type { ReplicaNode } from './driver/replica-node.js';
+import type { NodeDriver } from './driver/node-driver.js';
 
 /** Delay before an unfinished change is retried. */
 const changeRetryMs = 100;
@@ -29,7 +29,7 @@ const leaveDelayMs = 200;
 export interface MembershipReconcilerDeps {
   readonly timers: Timers;
   /** The node that leads a group, if it is one of this process. */
-  readonly leaderOf: (group: number) => ReplicaNode | null;
+  readonly leaderOf: (group: number) => NodeDriver | null;
   /** The target members; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** Asks a learner. Consensus judges only its log. */
@@ -89,7 +89,7 @@ export class MembershipReconciler {
     await Promise.all(this.#changing.values());
   }
 
-  async #change(leader: ReplicaNode, group: number, change: MembershipChange): Promise<void> {
+  async #change(leader: NodeDriver, group: number, change: MembershipChange): Promise<void> {
     const { self } = leader;
     let isDone = true;
     const held = change.type === 'addLearner' ? null : breakAt(`members: before ${change.type}`);
@@ -119,7 +119,7 @@ export class MembershipReconciler {
   }
 
   /** The removal of another member may follow, so the learner must have every key. */
-  async #mayVote(leader: ReplicaNode, group: number, member: number): Promise<boolean> {
+  async #mayVote(leader: NodeDriver, group: number, member: number): Promise<boolean> {
     const { hasWholeState, leaderOf } = this.#deps;
     const answer = new Deferred<boolean>();
     this.#asking.set(group, answer);
@@ -131,7 +131,7 @@ export class MembershipReconciler {
    * Hands the group over after a delay. Without the delay, a new member with a stale directory and
    * the member that it replaces would pass the leadership back and forth.
    */
-  async #leave(leader: ReplicaNode, group: number): Promise<boolean> {
+  async #leave(leader: NodeDriver, group: number): Promise<boolean> {
     const { timers, wanted, leaderOf } = this.#deps;
     await within(timers, leaveDelayMs, this.#closing.wait());
     if (this.#isClosed || leaderOf(group) !== leader) return true;
@@ -146,7 +146,7 @@ export class MembershipReconciler {
 }
 
 /** Transfers a group that this node leads to another voter; false when none accepts. */
-export async function handOver(leader: ReplicaNode, group: number): Promise<boolean> {
+export async function handOver(leader: NodeDriver, group: number): Promise<boolean> {
   const members = leader.replica(group)?.membership.members ?? [];
   const rankOf = (node: number): number => Number(leader.leadsLast(node));
   for (const { node, role } of members.toSorted((a, b) => rankOf(a.node) - rankOf(b.node))) {

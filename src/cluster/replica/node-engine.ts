@@ -25,15 +25,15 @@ import { damageText, type EngineMetrics, type Metrics } from '../../store/core/i
 import { createPins, type SnapshotPins } from '../../store/scans/index.js';
 import type { ClusterNode, ClusterNodeDeps } from './cluster-node.js';
 import type { LogState } from './driver/fitness.js';
-import type { ReplicaNode } from './driver/replica-node.js';
+import type { NodeDriver } from './driver/node-driver.js';
 import { canContinue } from './group-logs.js';
+import type { ShardHost } from './host/shard-host.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
-import type { ReplicaHost } from './supervisor/replica-host.js';
 import type { LargeValues } from './values/cluster-values.js';
 
 export interface NodeEngineDeps extends ClusterNodeDeps {
@@ -118,7 +118,7 @@ export class NodeEngine {
     this.sagaMeter = telemetry.metrics.sagas;
     this.#reconciler = new MembershipReconciler({
       timers,
-      leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
+      leaderOf: (group) => (this.#isServing(group) ? node.driver : null),
       wanted,
       hasWholeState: async (group, member) => node.hosts[group]?.hasWholeState(member) ?? false,
     });
@@ -163,7 +163,7 @@ export class NodeEngine {
   journalled(groups: number): number {
     let records = 0;
     for (let group = 0; group < groups; group++) {
-      const durable = this.node.replicaNode?.durableRecords(group);
+      const durable = this.node.driver?.durableRecords(group);
       records += durable ?? this.node.recovered(group)?.sequence ?? 0;
     }
     return records;
@@ -229,7 +229,7 @@ export class NodeEngine {
     return hosts.filter(({ isDormant }) => !isDormant).map((host) => this.#summaryOf(host));
   }
 
-  #summaryOf(host: ReplicaHost): ReplicaSummary {
+  #summaryOf(host: ShardHost): ReplicaSummary {
     const { group } = host;
     const replica = this.running?.replica(group);
     const members = replica?.membership.members ?? [];
@@ -352,8 +352,8 @@ export class NodeEngine {
   }
 
   /** The driver; null before the start and after the stop. */
-  get running(): ReplicaNode | null {
-    return this.node.isRunning ? this.node.replicaNode : null;
+  get running(): NodeDriver | null {
+    return this.node.isRunning ? this.node.driver : null;
   }
 
   #isServing(group: number): boolean {

@@ -19,9 +19,9 @@ import {
   StoreRest,
   WatchHistory,
 } from '../../store/core/index.js';
-import type { ReplicaNode } from './driver/replica-node.js';
-import type { ShardReplica } from './shard/shard-replica.js';
-import type { ReplicaHost } from './supervisor/replica-host.js';
+import type { NodeDriver } from './driver/node-driver.js';
+import type { ShardHost } from './host/shard-host.js';
+import type { OpenReplica } from './shard/open-replica.js';
 
 export interface NodeRestDeps {
   readonly backend: Backend;
@@ -29,7 +29,7 @@ export interface NodeRestDeps {
   readonly directory: string;
   readonly log: Log;
   readonly report: LogReport;
-  readonly hosts: readonly ReplicaHost[];
+  readonly hosts: readonly ShardHost[];
 }
 
 /** A stop waits no longer for a rewritten journal: the disk may have filled up. */
@@ -39,7 +39,7 @@ export class NodeRest {
   readonly history: WatchHistory;
   readonly #deps: NodeRestDeps;
   readonly #rest: StoreRest;
-  #node: ReplicaNode | null = null;
+  #driver: NodeDriver | null = null;
   #cleanup: IdleCleanup | null = null;
   #checks: TimerHandle | null = null;
   /** The log's appended bytes at the last rest. */
@@ -64,9 +64,9 @@ export class NodeRest {
   }
 
   /** Call it before the node logs its first record. */
-  start(node: ReplicaNode): void {
+  start(driver: NodeDriver): void {
     const { backend, log } = this.#deps;
-    this.#node = node;
+    this.#driver = driver;
     this.#cleanup = new IdleCleanup({ backend, log, rest: this.#rest });
     if (this.history.isKept) return;
     this.#fitHistory();
@@ -82,31 +82,31 @@ export class NodeRest {
    * Before an orderly stop: brings the node to rest. A log of more than `segmentsMax` full segments
    * is shortened in any case, because the next start would read them.
    */
-  async beforeStop(node: ReplicaNode, segmentsMax: number): Promise<void> {
+  async beforeStop(driver: NodeDriver, segmentsMax: number): Promise<void> {
     const { backend, log } = this.#deps;
     await this.#rest.beforeClose();
     const { longSegments, pinnedBytes } = await log.status();
     if (longSegments <= segmentsMax) return;
-    await this.#releaseJournals(node, [...pinnedBytes.keys()], limits.linkingRebaseBytes);
-    await within(backend.timers, syncWaitMs, this.#whenSynced(node));
+    await this.#releaseJournals(driver, [...pinnedBytes.keys()], limits.linkingRebaseBytes);
+    await within(backend.timers, syncWaitMs, this.#whenSynced(driver));
   }
 
   /** Rewrites the journals at the end of the log: after a snapshot, unless `bytes` suffice. */
-  async #releaseJournals(node: ReplicaNode, groups: number[], bytes: number): Promise<void> {
+  async #releaseJournals(driver: NodeDriver, groups: number[], bytes: number): Promise<void> {
     const release = async (group: number): Promise<void> => {
-      if (!node.isRunning || node.rebase(group, bytes / groups.length)) return;
+      if (!driver.isRunning || driver.rebase(group, bytes / groups.length)) return;
       await this.#deps.hosts[group]?.replica?.snapshots.linkNow();
-      if (node.isRunning) node.rebase(group, limits.linkingRebaseBytes / groups.length);
+      if (driver.isRunning) driver.rebase(group, limits.linkingRebaseBytes / groups.length);
     };
     await Promise.all(groups.map(release));
   }
 
   /** The old records are freed only once their replacement is durable. */
-  #whenSynced(node: ReplicaNode): Promise<unknown> {
-    return Promise.all(this.#deps.hosts.map(({ group }) => node.whenSynced(group)));
+  #whenSynced(driver: NodeDriver): Promise<unknown> {
+    return Promise.all(this.#deps.hosts.map(({ group }) => driver.whenSynced(group)));
   }
 
-  get #replicas(): ShardReplica[] {
+  get #replicas(): OpenReplica[] {
     return this.#deps.hosts.flatMap(({ replica }) => replica ?? []);
   }
 
@@ -115,21 +115,23 @@ export class NodeRest {
   }
 
   get #maySeal(): boolean {
-    const node = this.#node;
-    if (node?.isRunning !== true || this.#isPinned) return false;
+    const driver = this.#driver;
+    if (driver?.isRunning !== true || this.#isPinned) return false;
     return this.#replicas.every(({ group }) => {
-      const members = node.replica(group)?.membership.members ?? [];
-      return members.every((member) => member.node === node.self.node || node.hears(member.node));
+      const members = driver.replica(group)?.membership.members ?? [];
+      return members.every(
+        (member) => member.node === driver.self.node || driver.hears(member.node),
+      );
     });
   }
 
   async #replaceLog(cleanUp: () => Promise<number>): Promise<number> {
     const stateBytes = await cleanUp();
     const groups = this.#deps.hosts.map(({ group }) => group);
-    if (!Number.isFinite(stateBytes) || this.#node === null) return stateBytes;
+    if (!Number.isFinite(stateBytes) || this.#driver === null) return stateBytes;
     // More would end the pause.
-    await this.#releaseJournals(this.#node, groups, limits.pausedBytesMax / 4);
-    await this.#whenSynced(this.#node);
+    await this.#releaseJournals(this.#driver, groups, limits.pausedBytesMax / 4);
+    await this.#whenSynced(this.#driver);
     return this.#stateBytes;
   }
 

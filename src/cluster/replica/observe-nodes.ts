@@ -94,7 +94,7 @@ function copyFamilies(all: readonly CopyReport[]): MetricFamily[] {
 
 function lossesFamily(nodes: readonly ClusterNode[]): MetricFamily {
   const series = unplannedCauses.map((cause) => {
-    const counts = nodes.map(({ replicaNode }) => replicaNode?.losses.counts[cause] ?? 0);
+    const counts = nodes.map(({ driver }) => driver?.losses.counts[cause] ?? 0);
     return [{ cause }, counts.reduce((all, count) => all + count, 0)] as const;
   });
   const help = 'Times that this node lost the shards that it led, without a plan.';
@@ -115,11 +115,11 @@ function statesOf(nodes: readonly ClusterNode[]): Map<number, boolean> {
 /** Only live voters count: a replica that is down lowers the durability, and learners may lag. */
 function lagsOf(nodes: readonly ClusterNode[], nowMs: number): Map<number, number> {
   const lags = new Map<number, number>();
-  for (const { replication, replicaNode } of nodes) {
+  for (const { replication, driver } of nodes) {
     for (const { group, node, ms } of replication.lags(nowMs)) {
-      const { members = [] } = replicaNode?.replica(group)?.membership ?? {};
+      const { members = [] } = driver?.replica(group)?.membership ?? {};
       const isVoter = members.some((one) => one.node === node && one.role === 'voter');
-      if (group === 0 || !isVoter || replicaNode?.hears(node) !== true) continue;
+      if (group === 0 || !isVoter || driver?.hears(node) !== true) continue;
       lags.set(group, Math.max(lags.get(group) ?? 0, ms));
     }
   }

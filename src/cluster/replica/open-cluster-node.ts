@@ -53,6 +53,7 @@ import {
 } from './apply/replica-state.js';
 import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
 import type { LogOnDisk } from './driver/lagging-members.js';
+import { ShardHost, type ShardHostOptions } from './host/shard-host.js';
 import { readLogEnds } from './log-ends.js';
 import {
   blockBytesMaxOf,
@@ -63,7 +64,6 @@ import {
 import { shardFolder } from './node-folder.js';
 import { portsOf } from './sealed-file.js';
 import { LeaderRuns } from './shard/leader-runs.js';
-import { ReplicaHost, type ReplicaHostOptions } from './supervisor/replica-host.js';
 import { isSameMember } from './unsafe-recover.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
@@ -106,7 +106,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const recovered = recoveredGroups(options, started.report);
   // The report lives as long as the node, so it must not retain the journals' entries.
   const report = { ...started.report, journals: [] };
-  const hosts: ReplicaHost[] = [];
+  const hosts: ShardHost[] = [];
   const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
   const largeValues = await openValues(options, { identity, hasSnapshot }, log, undo);
   const shared = {
@@ -118,7 +118,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
   const lost = new Map<number, ThemisError>();
-  const openHost = async (group: number): Promise<ReplicaHost> => {
+  const openHost = async (group: number): Promise<ShardHost> => {
     const setting = settingOf(options, identity, group);
     const found = prepared[group] ?? null;
     const whole = await reachJournal(backend, setting, found, recovered.get(group)).catch(
@@ -180,7 +180,7 @@ function recordLostState(node: ClusterNodeOptions, group: number, journal?: Reco
 }
 
 /** See RestoreSourcesDeps. A replica may lag, so the highest floor counts. */
-async function floorRecordIn([, ...shards]: readonly ReplicaHost[]) {
+async function floorRecordIn([, ...shards]: readonly ShardHost[]) {
   const whole = shards.flatMap((host) => (host.isRestoring ? [] : (host.replica ?? [])));
   if (whole.length === 0) return null;
   const records = await Promise.all(whole.map(({ store }) => store.get(versionFloorKey)));
@@ -384,11 +384,11 @@ function startLog(
 
 function createHost(
   node: ClusterNodeOptions,
-  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditRate' | 'copyRate' | 'floorRecord'>,
+  shared: Pick<ShardHostOptions, 'values' | 'memory' | 'auditRate' | 'copyRate' | 'floorRecord'>,
   { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,
-): ReplicaHost {
+): ShardHost {
   const { backend, metrics, options, changed, peerOf, slots } = node;
   const { groups } = node.membership;
   const { segmentBytes } = report;
@@ -409,7 +409,7 @@ function createHost(
     // The log reports its failure to its own listener, and a closed one retains nothing.
     retain: (bytes) => void outcomeOf(() => log.retainHistory(group, bytes)),
   };
-  return new ReplicaHost(
+  return new ShardHost(
     {
       backend,
       group,

@@ -25,7 +25,7 @@ test('writes and a clear keep their order over an election, and close waits for 
   const [early, late, batched, claimed] = [named('a1'), named('a2'), named('a3'), named('a4')];
   // Opens the sessions.
   await Promise.all(claimed.map((key) => db.put(key, 'old')));
-  const stopped = store.cluster.stopNode((await store.cluster.whenServed(1)).node.self.node);
+  const stopped = store.cluster.stopNode((await store.cluster.whenServed(1)).driver.self.node);
   const stop = new AbortController();
   const reads = [db.get('a', { signal: stop.signal }), db.keys({ signal: stop.signal }).all()];
   stop.abort();

@@ -28,7 +28,7 @@ interface Placed {
 }
 
 const leaderOf = ({ cluster }: ClusterStore, shard: number): number | undefined =>
-  cluster.leaderOf(shard)?.node.self.node;
+  cluster.leaderOf(shard)?.driver.self.node;
 
 /** Keys of two shards that different nodes lead, unless that changes again. */
 async function apart(store: ClusterStore): Promise<[Placed, Placed]> {

@@ -20,7 +20,7 @@ test('another node passes the calls on to a leader that a client cannot reach', 
   let cutOff = 0;
   const client = await connect(undefined, (node) => node === cutOff);
   await client.put(bytes('a'), bytes('1'));
-  cutOff = must(store.cluster.leaderOf(1), 'it leads').node.self.node;
+  cutOff = must(store.cluster.leaderOf(1), 'it leads').driver.self.node;
   nodes[cutOff - 1]?.close();
   await client.put(bytes('b'), bytes('2'));
   assert.is(`${await client.get(bytes('a'))}`, '1');
@@ -33,7 +33,7 @@ test('another node passes the calls on to a leader that a client cannot reach', 
   client.releaseSnapshot(snapshot);
   const keys = (await client.iterate(userRange({})).nextv(10)).map(([key]) => `${key}`);
   assert.equal(keys, ['b', 'film']);
-  assert.is(store.cluster.leaderOf(1)?.node.self.node, cutOff, 'it has led all the time');
+  assert.is(store.cluster.leaderOf(1)?.driver.self.node, cutOff, 'it has led all the time');
   assert.is(await client.takeSnapshot().catch(codeOf), 'THEMIS_UNAVAILABLE');
   cutOff = 0;
   await client.takeSnapshot();
@@ -47,7 +47,7 @@ for (const [whom, distance] of [
 ] as const) {
   test(`a node that relays to ${whom} checks what the client may do`, async () => {
     const { store, nodes } = await serveCluster(newDisk(), clusterOptions());
-    const leader = must(store.cluster.leaderOf(1), 'it leads').node.self.node;
+    const leader = must(store.cluster.leaderOf(1), 'it leads').driver.self.node;
     const asked: string[] = [];
     const guard = {
       caller: 'a test',

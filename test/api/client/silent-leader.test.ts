@@ -77,7 +77,7 @@ test('calls of every kind go to the next leader while the last one is silent', a
   const { cluster } = store;
   const lead = (shard: number, node: number) => {
     return until('it leads', async () => {
-      if ((await cluster.whenServed(shard)).node.self.node === node) return true;
+      if ((await cluster.whenServed(shard)).driver.self.node === node) return true;
       await transferLeader(cluster, shard, node);
       return false;
     });

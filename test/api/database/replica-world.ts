@@ -3,11 +3,11 @@
  * that moves when a test says so.
  */
 
-import type { GroupListener } from '../../../src/cluster/replica/driver/hosted-replica.js';
+import type { GroupListener } from '../../../src/cluster/replica/driver/driven-group.js';
 import {
-  ReplicaNode,
-  type ReplicaNodeOptions,
-} from '../../../src/cluster/replica/driver/replica-node.js';
+  NodeDriver,
+  type NodeDriverOptions,
+} from '../../../src/cluster/replica/driver/node-driver.js';
 import {
   type Entry,
   type EntryDraft,
@@ -80,7 +80,7 @@ export class RecordingListener implements GroupListener {
 }
 
 export interface WorldNode {
-  readonly node: ReplicaNode;
+  readonly node: NodeDriver;
   readonly log: Log;
   readonly driver: LogInlineDriver;
   readonly transport: Transport;
@@ -92,7 +92,7 @@ export interface WorldOptions {
   readonly nodes?: number;
   readonly groups?: number;
   readonly ringBytes?: number;
-  readonly options?: Partial<ReplicaNodeOptions>;
+  readonly options?: Partial<NodeDriverOptions>;
 }
 
 export class World {
@@ -157,7 +157,7 @@ export class World {
     const log = new Log(memory, control, driver);
     const { boot, ballotCeiling } = report;
     const transport = this.network.connect(self.node);
-    const node = new ReplicaNode({
+    const node = new NodeDriver({
       self,
       clusterId,
       boot,

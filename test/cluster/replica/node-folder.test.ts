@@ -127,7 +127,7 @@ test('first records of new and emptied replicas count once they are durable', as
   await started;
   const durable = engine.journalled(2);
   assert.ok(durable >= 2);
-  const [node, listener] = [must(engine.node.replicaNode, 'it runs'), engine.node.hosts[1]];
+  const [node, listener] = [must(engine.node.driver, 'it runs'), engine.node.hosts[1]];
   const recovered = must(node.replica(1), 'it is hosted').emptied(9);
   const records = [firstRecord(recovered)];
   node.addGroup({ group: 1, recovered, records, listener: must(listener, 'it has a host') });

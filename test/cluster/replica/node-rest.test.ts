@@ -123,7 +123,7 @@ testAddon('a node keeps its log while a member is missing', async () => {
   const { store } = await loaded(folder);
   const [first, , last] = store.cluster.nodes;
   await last?.stop();
-  await until('the member is missed', () => first?.replicaNode?.hears(3) === false);
+  await until('the member is missed', () => first?.driver?.hears(3) === false);
   await first?.shortenLog();
   assert.ok(logBytesOf(nodeFileSystem(), join(folder, 'node-1')) > 4 * MiB);
   await store.close();

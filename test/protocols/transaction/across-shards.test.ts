@@ -113,7 +113,7 @@ async function changeLeaders(options: BankOptions): Promise<void> {
   for (let round = 0; round < 4; round++) {
     await more(25);
     const group = 1 + (round % 4);
-    const leader = store.cluster.leaderOf(group)?.node.self.node ?? 1;
+    const leader = store.cluster.leaderOf(group)?.driver.self.node ?? 1;
     await transferLeader(store.cluster, group, (leader % 3) + 1);
   }
   await more(25);

@@ -35,7 +35,7 @@ test('increments stay exact while leaders change and one is lost', async () => {
     const target = given.length + count;
     while (given.length < target) await new Promise((resolve) => setImmediate(resolve));
   };
-  const leaderNode = () => store.cluster.leaderOf(1)?.node.self.node ?? 1;
+  const leaderNode = () => store.cluster.leaderOf(1)?.driver.self.node ?? 1;
   for (let round = 0; round < 4; round++) {
     await more(50);
     await transferLeader(store.cluster, 1, (leaderNode() % 3) + 1);

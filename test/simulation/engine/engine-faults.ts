@@ -139,7 +139,7 @@ export class EngineFaults {
     const { store } = this.#host;
     const leader = store?.cluster.leaderOf(draw.below(this.#swarm.shards + 1));
     const drawn = this.#node(draw);
-    return draw.chance(0.3) ? drawn : (leader?.node.self.node ?? drawn);
+    return draw.chance(0.3) ? drawn : (leader?.driver.self.node ?? drawn);
   }
 
   #driveOf(node: number): NodeDrive {

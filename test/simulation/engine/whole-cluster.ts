@@ -2,9 +2,9 @@
 
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
 import { nodeFolder } from '../../../src/cluster/member/index.js';
+import type { ShardHost } from '../../../src/cluster/replica/host/shard-host.js';
 import { type ClusterPorts, shardFolder } from '../../../src/cluster/replica/index.js';
 import { metadataStoreOn } from '../../../src/cluster/replica/metadata-port.js';
-import type { ReplicaHost } from '../../../src/cluster/replica/supervisor/replica-host.js';
 import { ClusterDirectory } from '../../../src/protocols/metadata/index.js';
 import { isThemisError } from '../../../src/runtime/base/index.js';
 import { listSnapshots } from '../../../src/storage/wal/index.js';
@@ -83,7 +83,7 @@ export async function checkReplicas(
 }
 
 /** A snapshot finds records that are damaged; the state is then rebuilt, and the next one succeeds. */
-async function takeSnapshot(host: ReplicaHost, moment: () => Promise<void>): Promise<void> {
+async function takeSnapshot(host: ShardHost, moment: () => Promise<void>): Promise<void> {
   for (;;) {
     try {
       if (host.replica !== null) return await host.replica.checkpoint.take();
@@ -102,7 +102,7 @@ function checkStates(
 ): void {
   const hashes = new Map<number, bigint>();
   for (const host of cluster.hostsOf(group)) {
-    const { node } = host.node.self;
+    const { node } = host.driver.self;
     const folder = shardFolder(nodeFolder(location, node), group);
     const newest = listSnapshots(fileSystem, folder, kernel).valid[0]?.manifest;
     if (newest === undefined) throw new Error(`state: node ${node} has no snapshot of ${group}`);

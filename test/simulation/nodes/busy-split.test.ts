@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { ShardReplica } from '../../../src/cluster/replica/shard/shard-replica.js';
+import { OpenReplica } from '../../../src/cluster/replica/shard/open-replica.js';
 import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
 import type { WorkMeter } from '../../../src/runtime/background/index.js';
 import { BackgroundPass } from '../../../src/runtime/background/pass.js';
@@ -45,8 +45,8 @@ test('a split follows the log while it copies, and reads each page once', () =>
         await seen.gate.promise;
         return page;
       };
-      const { write: propose } = ShardReplica.prototype;
-      ShardReplica.prototype.write = function (sent) {
+      const { write: propose } = OpenReplica.prototype;
+      OpenReplica.prototype.write = function (sent) {
         // Only the log can have brought the new owner a key that no page has reached yet.
         const isAhead = ({ key }: { key: Uint8Array }) => Buffer.from(key).toString() > 'key 12000';
         if (this.group === 2 && seen.pages < 3)
@@ -72,7 +72,7 @@ test('a split follows the log while it copies, and reads each page once', () =>
         }
       } finally {
         Object.assign(ShardTerritory.prototype, { entries, clear });
-        ShardReplica.prototype.write = propose;
+        OpenReplica.prototype.write = propose;
       }
       endReads();
       assert.ok(seen.pages >= keys.length / 1_000, 'pages are short while calls are served');

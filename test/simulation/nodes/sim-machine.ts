@@ -188,7 +188,7 @@ export class SimMachine {
   }
 
   replicaOf(group: number) {
-    return this.#engine?.node.replicaNode?.replica(group);
+    return this.#engine?.node.driver?.replica(group);
   }
 
   /** The groups of which its node has no replica. */

@@ -96,7 +96,7 @@ export class ReplicaComparisons {
     if (request.kind === 'expect') {
       host.digests.expect(request.id, request.query, request.isRequested);
     }
-    if (request.kind === 'rebuild') host.node.stateDiverged(group, request.index);
+    if (request.kind === 'rebuild') host.driver.stateDiverged(group, request.index);
     return null;
   }
 
@@ -203,7 +203,7 @@ export class ReplicaComparisons {
     const { startedEngine: engine, environment } = this.#node;
     const { timers } = environment;
     const host = engine?.node.hosts[group];
-    const replica = this.#leads(group) ? host?.node.replica(group) : undefined;
+    const replica = this.#leads(group) ? host?.driver.replica(group) : undefined;
     if (!host?.digests || replica === undefined) throw notLeader(null);
     const { digests } = host;
     const { membership } = replica;

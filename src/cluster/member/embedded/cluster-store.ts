@@ -25,7 +25,7 @@ import {
 import { caveatsOf, judge } from '../../../store/health/index.js';
 import type { SnapshotPins } from '../../../store/scans/index.js';
 import type { HistoryKeeper } from '../../../store/watch/index.js';
-import { type ShardReplica, tooWideFor } from '../../replica/index.js';
+import { type OpenReplica, tooWideFor } from '../../replica/index.js';
 import { eraseNodes, RoutedStore } from '../../router/index.js';
 import { placedShards } from '../observe/health-watch.js';
 import type { Cluster } from './cluster.js';
@@ -131,7 +131,7 @@ export class ClusterStore extends RoutedStore {
     const { cluster } = this;
     const { options, backend, recovery } = this.#deps;
     const leaders = cluster.numbers.flatMap((group) => cluster.leaderOf(group) ?? []);
-    const sum = (of: (replica: ShardReplica) => number) =>
+    const sum = (of: (replica: OpenReplica) => number) =>
       leaders.reduce((total, replica) => total + of(replica), 0);
     return {
       location: options.location,

@@ -10,7 +10,7 @@ import type {
   ShardService,
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
-import type { ClusterNode, ReplicaHost, ShardReplica } from '../../replica/index.js';
+import type { ClusterNode, OpenReplica, ShardHost } from '../../replica/index.js';
 import { type ErasingNode, ShardLeader } from '../../router/index.js';
 import { type ClusterShape, nodeName } from '../stopped/cluster-folder.js';
 import type { LocalNode } from './local-node.js';
@@ -49,14 +49,14 @@ export class Cluster {
     return this.leaders.map(({ group }) => group);
   }
 
-  hostsOf(group: number): ReplicaHost[] {
+  hostsOf(group: number): ShardHost[] {
     return this.nodes.flatMap((node) => {
       const host = node?.isRunning === true ? node.hosts[group] : undefined;
       return host === undefined ? [] : [host];
     });
   }
 
-  runningHosts(): ReplicaHost[] {
+  runningHosts(): ShardHost[] {
     return this.numbers.flatMap((group) => this.hostsOf(group));
   }
 
@@ -75,12 +75,12 @@ export class Cluster {
   }
 
   /** The replica that serves a group, or null. */
-  leaderOf(group: number): ShardReplica | null {
+  leaderOf(group: number): OpenReplica | null {
     return this.hostsOf(group).find(({ isServing }) => isServing)?.replica ?? null;
   }
 
   /** Waits for the replica that serves a group. Rejects with THEMIS_UNAVAILABLE. */
-  async whenServed(group: number): Promise<ShardReplica> {
+  async whenServed(group: number): Promise<OpenReplica> {
     const leader = must(this.leaders[group], 'there is such a group');
     for (;;) {
       await leader.whenFound();
@@ -114,7 +114,7 @@ export class Cluster {
       const committed = leader?.log.committedIndex ?? 0;
       const replicas = this.nodes.map((node, at): ReplicaStatus => {
         const host = node?.isRunning === true ? node.hosts[group] : undefined;
-        const core = host?.node.replica(group);
+        const core = host?.driver.replica(group);
         const applied = host?.appliedIndex ?? 0;
         const lag = Math.max(0, committed - applied);
         const commit = core?.commitIndex ?? 0;
@@ -128,7 +128,7 @@ export class Cluster {
           lag,
         };
       });
-      return { group, leader: leader?.node.self.node ?? null, committed, replicas } as const;
+      return { group, leader: leader?.driver.self.node ?? null, committed, replicas } as const;
     });
   }
 

@@ -37,8 +37,8 @@ import {
   eraseFragments,
   eraseReplica,
   type NodeEngine,
-  type ReplicaHost,
-  type ShardReplica,
+  type OpenReplica,
+  type ShardHost,
   shardFolder,
   unreadyReplica,
 } from '../../replica/index.js';
@@ -58,7 +58,7 @@ const changedNode: Obstacle = {
 export class NodeErasure {
   readonly #node: NodeContext;
   /** A number for each state that this process has opened. */
-  readonly #states = new WeakMap<ShardReplica, number>();
+  readonly #states = new WeakMap<OpenReplica, number>();
   #lastState = 0;
   /** Steps of concurrent erasures take turns, because they delete and compact the same files. */
   readonly #steps = new SerialQueue();
@@ -145,7 +145,7 @@ export class NodeErasure {
     return obstacles;
   }
 
-  async #eraseReplica(host: ReplicaHost, waits: ErasureWaits): Promise<Obstacle[]> {
+  async #eraseReplica(host: ShardHost, waits: ErasureWaits): Promise<Obstacle[]> {
     // The metadata shard has no values of users, but its journal shares the segments of the log.
     if (host.group === 0) return eraseReplica(host, 0, waits);
     const leader = this.#leaders.find(({ group }) => groupOf(group) === host.group);
@@ -217,7 +217,7 @@ async function purgeLeaders({ hosts }: ClusterNode): Promise<void> {
 
 /** The erasure itself may have found damage. The advice then depends on the repair's outcome. */
 async function afterFailure(
-  host: ReplicaHost,
+  host: ShardHost,
   error: unknown,
   waits: ErasureWaits,
 ): Promise<Obstacle[]> {
@@ -246,7 +246,7 @@ async function directoryAt(engine: NodeEngine): Promise<Topology | null> {
 /** Waits for the copies of a replica, and deletes what its repairs or its removal have left. */
 async function eraseBesideState(
   { backend, folder }: ClusterNode,
-  host: ReplicaHost,
+  host: ShardHost,
   waits: ErasureWaits,
 ): Promise<Obstacle[]> {
   const { group: shard, replica } = host;
@@ -268,16 +268,17 @@ async function eraseBesideState(
 }
 
 /** Rewrites every journal at the log's end, from the snapshot that the step `states` has taken. */
-async function releaseJournals({ backend, hosts, replicaNode }: ClusterNode): Promise<void> {
-  const node = must(replicaNode, 'a node that serves has replicas');
+async function releaseJournals(storage: ClusterNode): Promise<void> {
+  const { backend, hosts } = storage;
+  const driver = must(storage.driver, 'a node that serves has replicas');
   for (const { group, replica } of hosts) {
     // A journal is rewritten only if it is short.
-    if (!node.rebase(group)) await replica?.checkpoint.take(undefined, 1);
+    if (!driver.rebase(group)) await replica?.checkpoint.take(undefined, 1);
     // From memory, the old entries could reach the log of a replica that is added later.
-    const paxos = node.runningReplica(group);
+    const paxos = driver.runningReplica(group);
     paxos?.trim(Math.min(paxos.journalBase, replica?.appliedIndex ?? 0), 0);
   }
   // On a full disk the new records may never be written.
-  const synced = Promise.all(hosts.map(({ group }) => node.whenSynced(group)));
+  const synced = Promise.all(hosts.map(({ group }) => driver.whenSynced(group)));
   await within(backend.timers, limits.erasureShortWaitMs, synced);
 }

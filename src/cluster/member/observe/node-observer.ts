@@ -131,7 +131,7 @@ export class NodeObserver {
 
   /** The number of log syncs so far; it rises while the node writes. */
   get syncs(): number {
-    return this.#node.engine?.node.replicaNode?.syncs ?? 0;
+    return this.#node.engine?.node.driver?.syncs ?? 0;
   }
 
   /** A cheap fingerprint of the node's state; NodeRounds compares it between rounds. */
@@ -147,7 +147,7 @@ export class NodeObserver {
       count,
       losses,
     ];
-    const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
+    const peers = [engine?.node.driver?.viewVersion, gossip.changes];
     return [...disk, ...peers, ...this.#security(), ...this.#stuckCommits()].join();
   }
 
@@ -291,7 +291,7 @@ export class NodeObserver {
       outgoing: this.#replicaReports(engine?.openGroups().filter((one) => !isPlaced(one)) ?? []),
       shards: engine?.valueReports ?? [],
       oldestSnapshot: engine?.pins.oldest ?? null,
-      notStoring: engine?.node.replicaNode?.fitness.finding(clock.monotonicMs()) ?? undefined,
+      notStoring: engine?.node.driver?.fitness.finding(clock.monotonicMs()) ?? undefined,
       disk: engine?.diskTrouble ?? undefined,
       isExpired: links.isExpired?.() === true,
       ...(owner === undefined && { hears: numbers.filter((node) => engine?.hears(node)) }),

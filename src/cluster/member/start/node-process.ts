@@ -170,7 +170,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       engine: () => this.#requireEngine(),
       meter: () => this.#engine?.monitor.calls,
       coordinator: () => this.store().coordinator,
-      expectStalls: () => this.#engine?.node.replicaNode?.expectStalls(),
+      expectStalls: () => this.#engine?.node.driver?.expectStalls(),
       drains: {
         isDraining: (node) => this.#isDraining(node),
         hasHandedOver: () => this.#isDraining() && this.#engine?.servesData === false,

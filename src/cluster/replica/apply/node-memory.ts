@@ -17,7 +17,7 @@ import {
   type Share,
   type SharedBuffer,
 } from '../../../storage/state/index.js';
-import type { ReplicaNode } from '../driver/replica-node.js';
+import type { NodeDriver } from '../driver/node-driver.js';
 import type { GroupChanges } from './group-changes.js';
 import type { ReplicaState } from './replica-state.js';
 
@@ -187,7 +187,7 @@ class SnapshotTurns {
 
 interface GroupBuffersDeps {
   readonly group: number;
-  readonly node: ReplicaNode;
+  readonly driver: NodeDriver;
   readonly state: ReplicaState;
   readonly changes: GroupChanges;
   readonly isTakingSnapshot: () => boolean;
@@ -202,7 +202,7 @@ export function groupBuffers(
   deps: GroupBuffersDeps,
   { ring, cache }: Pick<GroupBuffers, 'ring' | 'cache'>,
 ): GroupBuffers {
-  const { group, node, state, metrics } = deps;
+  const { group, driver, state, metrics } = deps;
   return {
     ring: {
       get bytes() {
@@ -215,7 +215,7 @@ export function groupBuffers(
     },
     cache,
     entries: () => {
-      const replica = node.runningReplica(group);
+      const replica = driver.runningReplica(group);
       if (replica === undefined) return undefined;
       const trim = (bytesMax: number) => replica.trim(state.client.appliedIndex, bytesMax);
       return { bytes: replica.memoryBytes, trim };
@@ -232,7 +232,7 @@ export function groupBuffers(
  * from there, where a longer one needs a snapshot.
  */
 function dropSettled(deps: GroupBuffersDeps, batchBytes: number): void {
-  const replica = deps.node.runningReplica(deps.group);
+  const replica = deps.driver.runningReplica(deps.group);
   // A snapshot ends by looking up its last entry, which would take a search of the log on disk.
   if (replica === undefined || deps.isTakingSnapshot()) return;
   const bytesMax = limits.settledEntriesBytes + batchBytes;
@@ -243,7 +243,7 @@ function dropSettled(deps: GroupBuffersDeps, batchBytes: number): void {
     keepsJournal ? journalBase : Infinity,
     deps.state.client.appliedIndex,
     deps.changes.wantedAfter,
-    storedByAll(replica, deps.node),
+    storedByAll(replica, deps.driver),
   );
   replica.trim(index, bytesMax);
 }
@@ -252,10 +252,10 @@ function dropSettled(deps: GroupBuffersDeps, batchBytes: number): void {
  * The index up to which no member needs entries. Only a leader knows it. A follower that hears all
  * members expects none to lag; if it comes to lead one that does, it reads the log on disk.
  */
-function storedByAll(replica: PaxosGroup, node: ReplicaNode): number {
+function storedByAll(replica: PaxosGroup, driver: NodeDriver): number {
   const { leader, membership } = replica;
   const nodes = membership.members.map((member) => member.node);
   if (leader === null || nodes.length === 0) return 0;
-  if (leader === node.self.node) return Math.min(...nodes.map((one) => replica.storedBy(one)));
-  return nodes.every((one) => node.hears(one)) ? Infinity : 0;
+  if (leader === driver.self.node) return Math.min(...nodes.map((one) => replica.storedBy(one)));
+  return nodes.every((one) => driver.hears(one)) ? Infinity : 0;
 }

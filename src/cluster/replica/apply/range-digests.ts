@@ -59,13 +59,13 @@ export class RangeDigests {
 
   /** Proposes a mark, and returns its index. Null unless the replica leads and has room. */
   async mark(id: number): Promise<number | null> {
-    const { backend, log, node, group } = this.#deps;
+    const { backend, log, driver, group } = this.#deps;
     // Wait for the end of the tick: a replica accepts no proposal within a step of consensus.
     await new Promise<void>((resolve) => backend.endOfTurn(resolve));
     log.flush();
     if (log.ballot === 0) return null;
     log.checkDeletes();
-    return node.propose(group, [rangeMark(id)]);
+    return driver.propose(group, [rangeMark(id)]);
   }
 
   async digest(id: number): Promise<RangeDigest> {

@@ -16,14 +16,14 @@ import {
   stateDirectory,
 } from '../../../store/core/index.js';
 import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { ReplicaNode } from '../driver/replica-node.js';
+import type { NodeDriver } from '../driver/node-driver.js';
 import type { NodeMemory, SnapshotTaker } from './node-memory.js';
 import type { ShardLog } from './shard-log.js';
 
 export interface ReplicaSnapshotsDeps {
   readonly backend: Backend;
   readonly group: number;
-  readonly node: ReplicaNode;
+  readonly driver: NodeDriver;
   readonly log: ShardLog;
   readonly state: StateClient;
   readonly setting: ComputeTarget;
@@ -77,7 +77,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
         void this.#compact(index);
         if (kind === 'copy') deps.memory.snapshotTurns.ended();
       },
-      spaceLeft: () => deps.node.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY,
+      spaceLeft: () => deps.driver.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY,
       due: () => this.#due(),
       verifyTables: async (stop) => {
         const read = { ...setting, statePath: stateDirectory(setting.directory), stop };
@@ -115,14 +115,14 @@ export class ReplicaSnapshots implements SnapshotTaker {
    * a snapshot once that fits.
    */
   shed(isSound: () => boolean): void {
-    const { node, group, log, encodedSessions } = this.#deps;
-    const replica = node.runningReplica(group);
+    const { driver, group, log, encodedSessions } = this.#deps;
+    const replica = driver.runningReplica(group);
     // Look the entry up now, because it may be evicted while the state syncs.
     const name = replica?.nameAt(Math.min(log.committedIndex, replica.wholeCommit)) ?? null;
     if (name === null || name.index <= this.checkpoint.index) return;
     this.checkpoint.shed(name.index, () => {
-      if (!node.isRunning || node.replica(group) !== replica || !isSound()) return false;
-      node.compact(group, name, encodedSessions());
+      if (!driver.isRunning || driver.replica(group) !== replica || !isSound()) return false;
+      driver.compact(group, name, encodedSessions());
       return true;
     });
   }
@@ -172,12 +172,12 @@ export class ReplicaSnapshots implements SnapshotTaker {
 
   /** The snapshot's last entry may have been evicted from memory while it was written. */
   async #compact(index: number): Promise<void> {
-    const { node, group, encodedSessions, lagging } = this.#deps;
-    const replica = node.runningReplica(group);
+    const { driver, group, encodedSessions, lagging } = this.#deps;
+    const replica = driver.runningReplica(group);
     // After a crash the state may be ahead of the log's commit index.
     if (replica === undefined || index > replica.commitIndex) return;
     const name = replica.nameAt(index) ?? (await lagging.nameAt(index));
-    if (name === null || node.replica(group) !== replica) return;
-    node.compact(group, name, encodedSessions());
+    if (name === null || driver.replica(group) !== replica) return;
+    driver.compact(group, name, encodedSessions());
   }
 }

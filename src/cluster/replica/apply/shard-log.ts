@@ -40,13 +40,13 @@ import {
   writeRecordHeader,
 } from '../../../storage/wal/index.js';
 import { notLeader } from '../../../store/contract/index.js';
-import type { ReplicaNode } from '../driver/replica-node.js';
+import type { NodeDriver } from '../driver/node-driver.js';
 import type { PreparedWrites } from './prepared-writes.js';
 
 export interface ShardLogOptions {
   /** A power of two, at least three times the longest command. */
   readonly memory: Uint8Array;
-  readonly node: ReplicaNode;
+  readonly driver: NodeDriver;
   /** Also the stream that the state's applier reads. */
   readonly group: number;
   readonly appliedIndex: number;
@@ -120,7 +120,7 @@ export class ShardLog implements ReplicatedLog {
   }
 
   get #replica(): PaxosGroup | undefined {
-    return this.#options.node.runningReplica(this.#options.group);
+    return this.#options.driver.runningReplica(this.#options.group);
   }
 
   get proposedIndex(): number {
@@ -166,12 +166,12 @@ export class ShardLog implements ReplicatedLog {
 
   /** Throws THEMIS_DISK_FULL while the group takes deletes only. */
   checkGrowth(): void {
-    this.#options.node.room?.checkGrowth(this.#options.group);
+    this.#options.driver.room?.checkGrowth(this.#options.group);
   }
 
   /** Throws THEMIS_DISK_FULL while the group refuses deletes too. */
   checkDeletes(): void {
-    this.#options.node.room?.checkDeletes(this.#options.group);
+    this.#options.driver.room?.checkDeletes(this.#options.group);
   }
 
   reserve(commandBytes: number, isDelete = false, isPromised = false): number {
@@ -181,7 +181,7 @@ export class ShardLog implements ReplicatedLog {
     }
     if (!isDelete) this.checkGrowth();
     else if (!isPromised) this.checkDeletes();
-    if (this.#options.node.isOverloaded) return -1;
+    if (this.#options.driver.isOverloaded) return -1;
     if (frameEnd(this.#draftBytes, commandBytes) > this.#options.blockBytesMax) this.flush();
     if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;
     const offset = this.#ring.reserve(commandBytes);
@@ -198,7 +198,7 @@ export class ShardLog implements ReplicatedLog {
     const { client, sequence: clientSequence } = number;
     this.#drafts.push({ kind: entryKinds.command, payload, client, clientSequence });
     this.#draftBytes = frameEnd(this.#draftBytes, payload.length);
-    const { rounds } = this.#options.node;
+    const { rounds } = this.#options.driver;
     if (canWait) rounds.joinLater(this);
     else rounds.join(this);
     return index;
@@ -206,7 +206,7 @@ export class ShardLog implements ReplicatedLog {
 
   hurry(index: number): void {
     const firstDraft = this.#ringIndex - this.#drafts.length + 1;
-    if (this.#drafts.length > 0 && index >= firstDraft) this.#options.node.rounds.join(this);
+    if (this.#drafts.length > 0 && index >= firstDraft) this.#options.driver.rounds.join(this);
   }
 
   /** Passes the proposed commands to the group. */
@@ -218,7 +218,7 @@ export class ShardLog implements ReplicatedLog {
     assert(replica.nextIndex + drafts.length - 1 === this.#ringIndex, 'the ring is the log');
     this.#drafts = [];
     this.#draftBytes = 0;
-    this.#options.node.propose(this.#options.group, drafts);
+    this.#options.driver.propose(this.#options.group, drafts);
   }
 
   release(position: number): void {

@@ -14,7 +14,7 @@ import type { CopyReport } from '../../../store/contract/index.js';
 import type { Backend, EntriesQuery, StoredEntries } from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
 import { CopyProgress } from './copy-progress.js';
-import type { ReplicaNode } from './replica-node.js';
+import type { NodeDriver } from './node-driver.js';
 
 /** `leftBytes`: the node's log after these entries. */
 type ReadEntries = StoredEntries & { readonly leftBytes: number };
@@ -30,7 +30,7 @@ export interface LaggingMembersDeps {
   readonly group: number;
   readonly logOnDisk: LogOnDisk;
   readonly snapshotLogBytes: number;
-  readonly node: () => ReplicaNode;
+  readonly driver: () => NodeDriver;
   readonly stateBytes: () => number;
   /** False while the state has doubts. The member may then have the only copy of those keys. */
   readonly canCopy: () => boolean;
@@ -62,7 +62,7 @@ export class LaggingMembers {
 
   /** A member that does not answer has a finding of its own. */
   get findings(): string[] {
-    const heard = [...this.#members].filter(([node]) => this.#deps.node().hears(node));
+    const heard = [...this.#members].filter(([node]) => this.#deps.driver().hears(node));
     return heard.flatMap(([, { finding }]) => finding ?? []);
   }
 
@@ -144,7 +144,7 @@ export class LaggingMembers {
   }
 
   get #replica(): PaxosGroup | undefined {
-    return this.#deps.node().runningReplica(this.#deps.group);
+    return this.#deps.driver().runningReplica(this.#deps.group);
   }
 
   /** Null if the log no longer has the entry. Other failures are retried: a copy costs far more. */
@@ -182,10 +182,10 @@ export class LaggingMembers {
     if (replica === undefined || source === null) return false;
     const stored = replica.storedBy(node);
     if (source === 'memory' && stored >= replica.firstIndex - 1) return false;
-    if (!this.#deps.node().hears(node)) {
+    if (!this.#deps.driver().hears(node)) {
       member.progress = null;
       // A copy keeps the tables that compactions have replaced.
-      const hasSpace = this.#deps.node().room?.disk.spaceLeft !== 0;
+      const hasSpace = this.#deps.driver().room?.disk.spaceLeft !== 0;
       return hasSpace && clock.monotonicMs() - member.heardMs < limits.copyKeptMs;
     }
     member.heardMs = clock.monotonicMs();

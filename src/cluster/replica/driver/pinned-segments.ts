@@ -9,7 +9,7 @@ import { harmless } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
 import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.js';
-import type { HostedReplica } from './hosted-replica.js';
+import type { DrivenGroup } from './driven-group.js';
 
 export interface SegmentLimits {
   /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
@@ -25,7 +25,7 @@ interface WatchedLog extends SegmentLimits, Timing {
 
 interface PinningGroups {
   /** Returns undefined once the node has stopped. */
-  readonly hosted: (group: number) => HostedReplica | undefined;
+  readonly driven: (group: number) => DrivenGroup | undefined;
   readonly rebase: (group: number, bytesMax?: number) => boolean;
 }
 
@@ -44,7 +44,7 @@ const turnBytesMax = limits.segmentFileBytes / 2;
  * The members' turns follow the wall clock, in the order of their numbers. Links begin in the first
  * two polls of a turn. Clocks that disagree only let the turns overlap.
  */
-function isTurnOf(node: number, { replica }: HostedReplica, wallMs: number): boolean {
+function isTurnOf(node: number, { replica }: DrivenGroup, wallMs: number): boolean {
   const { members } = replica.membership;
   const rank = members.filter((member) => member.node < node).length;
   const intoTurnMs =
@@ -67,16 +67,16 @@ export function watchPinnedSegments(watched: WatchedLog, groups: PinningGroups):
     // The rewritten journals must not fill the next segment by themselves.
     const rebaseBytes = isLinking ? limits.linkingRebaseBytes / pinnedBytes.size : undefined;
     for (const group of isLinking ? pinnedBytes.keys() : pinning) {
-      const hosted = groups.hosted(group);
-      if (hosted === undefined) continue;
-      const { listener } = hosted;
+      const driven = groups.driven(group);
+      if (driven === undefined) continue;
+      const { listener } = driven;
       // A long rewrite would use up the reserve, and other programs take the space that it frees.
       const isScarce = log.spaceLevel >= spaceLevels.scarce;
       if (groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes)) continue;
       if ((pinnedBytes.get(group) ?? 0) < (listener.pinnableBytes ?? 0)) continue;
       const isStarting = polls < startPolls && log.appendedBytes < startBytesMax;
       if (isLinking && !isStarting) {
-        if (mayWait && !isTurnOf(self.node, hosted, clock.wallMs())) waitsFromBytes = fromBytes;
+        if (mayWait && !isTurnOf(self.node, driven, clock.wallMs())) waitsFromBytes = fromBytes;
         else listener.linksWanted?.();
       }
       if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();

@@ -2,7 +2,7 @@
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle } from '../../../runtime/io/index.js';
 import { groupName } from '../../../store/health/index.js';
-import type { HostedDeps, ShardReplica } from '../shard/shard-replica.js';
+import type { HostedDeps, OpenReplica } from '../shard/open-replica.js';
 
 /** A task may start a thread, so one runs only after a start or a repair, and once a day. */
 export class AsideExpiry {
@@ -13,7 +13,7 @@ export class AsideExpiry {
   #checked = { repairs: 0, sinceMs: Number.NEGATIVE_INFINITY };
 
   /** `whole` returns the replica while its state has no doubts and no failure. */
-  constructor(deps: HostedDeps, whole: () => ShardReplica | null) {
+  constructor(deps: HostedDeps, whole: () => OpenReplica | null) {
     const { timers, events } = deps.backend;
     this.#deps = deps;
     this.#checks = timers.every(limits.asideCheckMs, () => {
@@ -32,7 +32,7 @@ export class AsideExpiry {
     this.#checks.cancel();
   }
 
-  async #check({ checkpoint, node }: ShardReplica): Promise<void> {
+  async #check({ checkpoint, driver }: OpenReplica): Promise<void> {
     const { backend, setting, group: shard } = this.#deps;
     const repairs = this.#repairs;
     const wasRepaired = repairs > this.#checked.repairs;
@@ -45,6 +45,6 @@ export class AsideExpiry {
     this.#checked = { repairs, sinceMs };
     if (!isRemoved) return;
     const message = `The files that ${groupName(shard)} had set aside were removed.`;
-    backend.events.record('info', 'old files removed', message, { node: node.self.node, shard });
+    backend.events.record('info', 'old files removed', message, { node: driver.self.node, shard });
   }
 }

@@ -9,7 +9,7 @@ import {
 } from '../../../protocols/consensus/index.js';
 import { isShortCommand, referencesIn } from '../../../storage/state/index.js';
 import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { ShardReplica } from '../shard/shard-replica.js';
+import type { OpenReplica } from '../shard/open-replica.js';
 import { entryTruncated } from './state-failure.js';
 
 type StoredLog = Pick<LaggingMembers, 'readFrom' | 'nameAt'>;
@@ -61,12 +61,12 @@ export async function lastOrphanedCommit(
 export class LogFeed {
   readonly #log: StoredLog;
   readonly #group: PaxosGroup;
-  readonly #replica: ShardReplica;
+  readonly #replica: OpenReplica;
   /** The last entry that the replica has received, and where the disk has the next one. */
   #fedIndex: number;
   #position: number | null = null;
 
-  constructor(log: StoredLog, group: PaxosGroup, replica: ShardReplica) {
+  constructor(log: StoredLog, group: PaxosGroup, replica: OpenReplica) {
     this.#log = log;
     this.#group = group;
     this.#replica = replica;

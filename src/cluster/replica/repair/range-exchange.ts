@@ -6,7 +6,7 @@ import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import { overlap, summarized } from '../../../storage/state/index.js';
 import { isStateBroken } from '../../../storage/tables/index.js';
-import type { ShardReplica } from '../shard/shard-replica.js';
+import type { OpenReplica } from '../shard/open-replica.js';
 import {
   type RangeAnswer,
   type RangeQuery,
@@ -39,16 +39,16 @@ export class RangeExchange {
 
   /** Null if the peer does not answer in time. */
   async ask(to: number, query: RangeQuery): Promise<RangeAnswer | null> {
-    const { backend, node } = this.#deps;
-    if (!node().isRunning || !node().hears(to)) return null;
+    const { backend, driver } = this.#deps;
+    if (!driver().isRunning || !driver().hears(to)) return null;
     // A page fits only its own summary, so the answer to an earlier process must match no query.
-    const id = node().boot * 2 ** 32 + ++this.#queries;
+    const id = driver().boot * 2 ** 32 + ++this.#queries;
     const answer = new Promise<RangeAnswer | null>((resolve) => this.#asked.set(id, resolve));
     const body = bodyOf((writer) => rangeQueryCodec.write(writer, query));
     this.#send(to, { type: 'rangeQuery', id, body });
     const waitMs = query.kind === 'page' ? this.#pageWaitMs : limits.rangeSurveyMsMax;
     const late = (): null => {
-      const isSlow = query.kind === 'page' && node().isRunning && node().hears(to);
+      const isSlow = query.kind === 'page' && driver().isRunning && driver().hears(to);
       if (isSlow) this.#pageWaitMs = Math.min(2 * waitMs, limits.copyKeptMs);
       return null;
     };
@@ -79,8 +79,8 @@ export class RangeExchange {
   }
 
   #send(to: number, message: RangeMessage): void {
-    const { group, node } = this.#deps;
-    if (node().isRunning) node().send(to, { ...message, group, ballot: 0 });
+    const { group, driver } = this.#deps;
+    if (driver().isRunning) driver().send(to, { ...message, group, ballot: 0 });
   }
 
   async #answer(from: number, query: RangeQuery): Promise<RangeAnswer> {
@@ -99,7 +99,7 @@ export class RangeExchange {
   }
 
   async #readPage(
-    replica: ShardReplica,
+    replica: OpenReplica,
     { index, summary }: RangeQuery & { kind: 'page' },
   ): Promise<RangeAnswer> {
     const { backend, setting } = this.#deps;

@@ -28,14 +28,14 @@ import type { PeerCondition } from '../../../storage/tables/index.js';
 import { stateDirectory } from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
 import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { HostedDeps, ShardReplica } from '../shard/shard-replica.js';
+import type { HostedDeps, OpenReplica } from '../shard/open-replica.js';
 import type { RangeExchange } from './range-exchange.js';
 import type { RangeAnswer } from './range-messages.js';
 import type { RestoreSources } from './restore-sources.js';
 import { lostKeys } from './state-failure.js';
 
 export interface RangeRepairDeps extends Pick<HostedDeps, 'backend' | 'setting' | 'metrics'> {
-  readonly replica: ShardReplica;
+  readonly replica: OpenReplica;
   readonly exchange: RangeExchange;
   readonly lagging: Pick<LaggingMembers, 'nameAt'>;
   readonly sources: Pick<RestoreSources, 'turnToLog'>;
@@ -89,7 +89,7 @@ export class RangeRepair {
   #surveyLater(): TimerHandle {
     const { backend, replica } = this.#deps;
     const { timers, random, events, clock } = backend;
-    const name = `survey ${replica.node.self.node} ${replica.group} ${clock.monotonicMs()}`;
+    const name = `survey ${replica.driver.self.node} ${replica.group} ${clock.monotonicMs()}`;
     const spanMs = this.#isPatient ? limits.rangeRetryMs : limits.rangeSurveyMsMax;
     const timer: TimerHandle = timers.after(1 + random.stream(name).below(spanMs), async () => {
       await this.#survey().catch((error) => events.workFailed('The repair of ranges', error));
@@ -119,7 +119,7 @@ export class RangeRepair {
     const { action, mayDiscard } = conditions.plan;
     const isGiving = backend.clock.monotonicMs() - exchange.gaveAtMs < limits.rangeRetryMs;
     // One replica discards, and the others take its result, so that all keep the same records.
-    const isFirst = peers.every(({ node, offered }) => !offered || node > replica.node.self.node);
+    const isFirst = peers.every(({ node, offered }) => !offered || node > replica.driver.self.node);
     if (action === 'fetch' && !isGiving) whileClosed(() => this.#fetch(peers));
     else if (mayDiscard && acceptsLoss && isFirst) whileClosed(() => this.#discard());
     else {
@@ -132,7 +132,7 @@ export class RangeRepair {
   /** Also true if the state has closed meanwhile. */
   async #turnsToLog(): Promise<boolean> {
     const { replica, sources } = this.#deps;
-    const group = replica.node.runningReplica(replica.group);
+    const group = replica.driver.runningReplica(replica.group);
     if (group === undefined) return true;
     if (!(await sources.turnToLog(group))) return this.#timer === null;
     replica.stateFailed(lostKeys());
@@ -142,9 +142,11 @@ export class RangeRepair {
   /** Null once the node has stopped, and if the state must give way to a whole copy. */
   async #askVoters(): Promise<SurveyedPeer[] | null> {
     const { replica, exchange } = this.#deps;
-    const group = replica.node.runningReplica(replica.group);
+    const group = replica.driver.runningReplica(replica.group);
     if (group === undefined) return null;
-    const others = votersOf(group.membership).filter(({ node }) => node !== replica.node.self.node);
+    const others = votersOf(group.membership).filter(
+      ({ node }) => node !== replica.driver.self.node,
+    );
     const ask = async (node: number) =>
       this.#judge(node, await exchange.ask(node, { kind: 'doubts' }));
     const peers = await Promise.all(others.map(({ node }) => ask(node)));
@@ -255,7 +257,7 @@ export class RangeRepair {
 
   #record(level: 'warn' | 'error', event: string, what: string, details = {}): void {
     const { backend, replica } = this.#deps;
-    const { node } = replica.node.self;
+    const { node } = replica.driver.self;
     const message = `The replica of ${groupName(replica.group)} on node ${node} ${what}`;
     backend.events.record(level, event, message, { node, shard: replica.group, ...details });
   }

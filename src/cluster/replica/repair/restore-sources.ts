@@ -15,15 +15,15 @@ import { limits } from '../../../runtime/config/index.js';
 import { territoryKey, versionFloorKey } from '../../../storage/state/index.js';
 import type { PreparedReplica } from '../apply/replica-state.js';
 import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { ReplicaNode } from '../driver/replica-node.js';
-import type { HostedDeps } from '../shard/shard-replica.js';
+import type { NodeDriver } from '../driver/node-driver.js';
+import type { HostedDeps } from '../shard/open-replica.js';
 import { Territory } from '../shard/territory.js';
 import { earliestStart, lastOrphanedCommit } from './log-feed.js';
 import type { RangeExchange } from './range-exchange.js';
 
 export interface RestoreSourcesDeps
   extends Pick<HostedDeps, 'backend' | 'group' | 'setting' | 'slots'> {
-  readonly node: () => ReplicaNode;
+  readonly driver: () => NodeDriver;
   readonly lagging: LaggingMembers;
   readonly exchange: RangeExchange;
   /** The applied index of the replica that was closed last. */
@@ -88,7 +88,7 @@ export class RestoreSources {
   }
 
   #otherVoters({ membership }: PaxosGroup): number[] {
-    const { self } = this.#deps.node();
+    const { self } = this.#deps.driver();
     return votersOf(membership).flatMap(({ node }) => (node === self.node ? [] : node));
   }
 

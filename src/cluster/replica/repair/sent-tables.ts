@@ -11,8 +11,8 @@ import {
   type TableList,
 } from '../../../store/core/index.js';
 import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { ReplicaNode } from '../driver/replica-node.js';
-import type { ShardReplica } from '../shard/shard-replica.js';
+import type { NodeDriver } from '../driver/node-driver.js';
+import type { OpenReplica } from '../shard/open-replica.js';
 
 export interface SentTablesDeps {
   readonly backend: Backend;
@@ -21,9 +21,9 @@ export interface SentTablesDeps {
   /** Shared by all copies that the node sends. */
   readonly copyRate: RateLimit;
   readonly lagging: LaggingMembers;
-  readonly node: () => ReplicaNode;
+  readonly driver: () => NodeDriver;
   /** Null while the state cannot be read. */
-  readonly replica: () => ShardReplica | null;
+  readonly replica: () => OpenReplica | null;
   /** See StateFailure. */
   readonly hasWrongRecord: () => boolean;
 }
@@ -43,14 +43,14 @@ export interface SentState {
  * leader begins a new one. Null if there are no tables to send.
  */
 export async function openTables(to: number, from: number, deps: SentTablesDeps) {
-  const { backend, group, setting, lagging, node, replica } = deps;
+  const { backend, group, setting, lagging, driver, replica } = deps;
   const opened = async (list: TableList | null | undefined): Promise<SentState | null> => {
     const name = list && list.index >= from ? await lagging.nameAt(list.index) : null;
     if (!list || name?.ballot !== list.ballot) return null;
     return streamOf({ ...list, hasWrongRecord: deps.hasWrongRecord() }, name, to, deps);
   };
   const resumed = await opened(await backend.compute('find-outgoing', { ...setting, to }));
-  if (resumed !== null || node().replica(group)?.role.kind !== 'leader') return resumed;
+  if (resumed !== null || driver().replica(group)?.role.kind !== 'leader') return resumed;
   const copyId = backend.random.stream(`copy ${group} ${to} ${backend.clock.wallMs()}`).float();
   const link = () => backend.compute('link-outgoing', { ...setting, to, copyId });
   const list = await replica()?.checkpoint.alone(link);

@@ -44,7 +44,7 @@ import { CopyProgress } from '../driver/copy-progress.js';
 import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.js';
 
 export interface SnapshotReceiverOptions
-  extends Pick<SnapshotSenderOptions, 'backend' | 'group' | 'setting' | 'node' | 'failed'> {
+  extends Pick<SnapshotSenderOptions, 'backend' | 'group' | 'setting' | 'driver' | 'failed'> {
   /**
    * The last entry that both the state and the log have; no snapshot up to it is needed. After a
    * crash the state may be ahead of the log, which then still needs a snapshot.
@@ -106,7 +106,7 @@ export class SnapshotReceiver {
     if (kernel.kernel.crc32c(part.bytes, 0, part.bytes.length, 0) !== part.checksum) return;
     const take = () =>
       this.#take(from, part).catch((error: unknown) => {
-        if (!this.#isClosed) this.#options.failed(this.#options.node().self.node, error);
+        if (!this.#isClosed) this.#options.failed(this.#options.driver().self.node, error);
         this.#failure = error;
         this.#receiving = null;
         // The next answer makes the sender begin again, which must not become a busy loop.
@@ -117,10 +117,10 @@ export class SnapshotReceiver {
 
   /** Asks the leader for a snapshot, when local snapshots and the log cannot rebuild the state. */
   request(): void {
-    const node = this.#options.node();
-    const replica = node.runningReplica(this.#options.group);
+    const driver = this.#options.driver();
+    const replica = driver.runningReplica(this.#options.group);
     const leader = replica?.leader ?? null;
-    if (replica === undefined || leader === null || leader === node.self.node) return;
+    if (replica === undefined || leader === null || leader === driver.self.node) return;
     const { followedBallot: ballot, firstIndex, journalBase } = replica;
     this.#report(leader, { ballot, index: Math.max(firstIndex - 1, journalBase) }, 0, false);
   }
@@ -141,9 +141,9 @@ export class SnapshotReceiver {
     receivedBytes: number,
     installed: boolean,
   ): void {
-    const { group, node } = this.#options;
+    const { group, driver } = this.#options;
     const progress = { group, ballot, index, receivedBytes, installed };
-    if (node().isRunning) node().send(to, { type: 'snapshotProgress', ...progress });
+    if (driver().isRunning) driver().send(to, { type: 'snapshotProgress', ...progress });
   }
 
   async #take(from: number, part: ReceivedPart): Promise<void> {
@@ -267,7 +267,7 @@ export class SnapshotReceiver {
       await backend.compute('adopt-incoming', { ...setting, list });
       if (!(await backend.compute('salvage-replica', { ...setting, logStart: index }))) return;
       this.continued = new ContinuedCopy(missing, totalBytes - head.length, backend.clock);
-      const { node } = this.#options.node().self;
+      const { node } = this.#options.driver().self;
       const { done, total } = this.continued.progress.report;
       const message =
         `Node ${node} keeps the ${done} of ${total} bytes of ${groupName(shard)} that node ` +

@@ -153,7 +153,7 @@ export class SnapshotSender {
   }
 
   get #replica(): PaxosGroup | undefined {
-    return this.#options.node().runningReplica(this.#options.group);
+    return this.#options.driver().runningReplica(this.#options.group);
   }
 
   #sendNext(sending: Sending): void {
@@ -178,7 +178,7 @@ export class SnapshotSender {
     const checksum = backend.kernel.kernel.crc32c(bytes, 0, bytes.length, 0);
     const part = { offset, totalBytes: head.length + state.bytes, checksum, bytes };
     const message = { type: 'snapshot', group, ballot, index, entryBallot, chain } as const;
-    if (ballot !== 0) this.#options.node().send(to, { ...message, ...part });
+    if (ballot !== 0) this.#options.driver().send(to, { ...message, ...part });
     assert(sending.timer === null, 'a transfer has one read or one timer');
     sending.timer = backend.timers.after(probeMs, () => {
       sending.probes++;
@@ -213,8 +213,8 @@ export class SnapshotSender {
 
   #end(to: number, installed: boolean): void {
     this.#release(to);
-    const node = this.#options.node();
-    if (node.isRunning) node.snapshotEnded(this.#options.group, to, installed);
+    const driver = this.#options.driver();
+    if (driver.isRunning) driver.snapshotEnded(this.#options.group, to, installed);
   }
 }
 

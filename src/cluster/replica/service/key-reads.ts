@@ -16,7 +16,7 @@ import {
 } from '../../../storage/state/index.js';
 import type { KeyEntry, LeaderClaim, StaleValue } from '../../../store/contract/index.js';
 import { type Store, withinOneAnswer } from '../../../store/core/index.js';
-import type { ShardReplica } from '../shard/shard-replica.js';
+import type { OpenReplica } from '../shard/open-replica.js';
 
 /**
  * How the leadership is proved.
@@ -37,10 +37,10 @@ export interface LeaderValues {
   readonly proof: LeaderProof;
 }
 
-export function claimOf({ log, node, group }: ShardReplica, isConfirmed: boolean): LeaderClaim {
-  const { membership } = must(node.replica(group), 'a leader has a group');
+export function claimOf({ log, driver, group }: OpenReplica, isConfirmed: boolean): LeaderClaim {
+  const { membership } = must(driver.replica(group), 'a leader has a group');
   const voters = votersOf(membership).map((voter) => {
-    return { node: voter.node, incarnation: voter.incarnation, boot: node.bootOf(voter.node) };
+    return { node: voter.node, incarnation: voter.incarnation, boot: driver.bootOf(voter.node) };
   });
   return { isConfirmed, ballot: log.ballot, voters };
 }

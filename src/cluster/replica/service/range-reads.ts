@@ -9,14 +9,14 @@ import type {
   QueriedRange,
   RangeRequest,
 } from '../../../store/contract/index.js';
-import type { ShardReplica } from '../shard/shard-replica.js';
+import type { OpenReplica } from '../shard/open-replica.js';
 import { claimOf } from './key-reads.js';
 
 /**
  * Whether no key of the range is locked, and no write to it was proposed after the request's
  * version. The committed version then has the answer.
  */
-export function isUnchanged(replica: ShardReplica, request: RangeRequest): boolean {
+export function isUnchanged(replica: OpenReplica, request: RangeRequest): boolean {
   const { log, store, barriers } = replica;
   const { recentWrites, recorded } = store.transactionShard;
   // The client's next scan will ask about the writes from now on.
@@ -29,16 +29,13 @@ export function isUnchanged(replica: ShardReplica, request: RangeRequest): boole
   return recentWrites.floor <= since.version && recentWrites.isUnchanged(since.version, reads);
 }
 
-function sinceOf({ log }: ShardReplica, request: RangeRequest): TrackedPoint | null {
+function sinceOf({ log }: OpenReplica, request: RangeRequest): TrackedPoint | null {
   if (!request.isOneTick && !request.isOnlyShard) return request.since;
   return { ballot: log.ballot, version: log.committedIndex };
 }
 
 /** See ShardService. */
-export async function openRange(
-  replica: ShardReplica,
-  request: RangeRequest,
-): Promise<OpenedRange> {
+export async function openRange(replica: OpenReplica, request: RangeRequest): Promise<OpenedRange> {
   const { log, store, barriers } = replica;
   const { range, isOnlyShard } = request;
   const isReadable = isOnlyShard ? !barriers.isCommittingIn(range) : isUnchanged(replica, request);
@@ -57,7 +54,7 @@ export async function openRange(
 }
 
 /** See ShardService. */
-export function queryRange(replica: ShardReplica, request: RangeRequest): QueriedRange | null {
+export function queryRange(replica: OpenReplica, request: RangeRequest): QueriedRange | null {
   const { log, store, territory } = replica;
   const { range, count: limit, confirms } = request;
   const bounds = boundsOf(range);

@@ -68,8 +68,8 @@ import {
   type WriteThrottle,
   writesOf,
 } from '../../../store/writes/index.js';
-import type { ShardReplica } from '../shard/shard-replica.js';
-import type { ReplicaHost } from '../supervisor/replica-host.js';
+import type { ShardHost } from '../host/shard-host.js';
+import type { OpenReplica } from '../shard/open-replica.js';
 import {
   claimOf,
   type LeaderValues,
@@ -97,18 +97,18 @@ export class ReplicaService implements ShardService {
   readonly node: number;
   readonly isRemote = false;
   readonly coordinator = null;
-  readonly #host: ReplicaHost;
+  readonly #host: ShardHost;
   readonly #generation: number;
   readonly commits: ShardCommits;
   /** The replicas that pin each version; a rebuild of the state replaces the replica. */
-  readonly #held = new Map<number, ShardReplica[]>();
+  readonly #held = new Map<number, OpenReplica[]>();
   readonly #calls: ServedCallMeter;
   readonly #isOfNode: boolean;
   readonly #history: HistoryKeeper | undefined;
   readonly #throttle: WriteThrottle | undefined;
 
   /** `generation` is the shard's generation in the callers' slot map. */
-  constructor(host: ReplicaHost, node: number, generation = 0, deps?: ReplicaServiceDeps) {
+  constructor(host: ShardHost, node: number, generation = 0, deps?: ReplicaServiceDeps) {
     this.#calls = new ServedCallMeter(host.group, deps);
     // The metadata shard is not archived.
     this.#throttle = host.group === 0 ? undefined : deps?.throttle;
@@ -216,7 +216,7 @@ export class ReplicaService implements ShardService {
   readKey({ isEntry, confirms }: KeyRequest, key: Uint8Array): Promise<KeyRead> {
     const keys = [key];
     if (!isEntry) {
-      const read = (replica: ShardReplica) => this.#readValues(replica, keys, false);
+      const read = (replica: OpenReplica) => this.#readValues(replica, keys, false);
       return this.#witnessable(
         keys,
         confirms,
@@ -238,7 +238,7 @@ export class ReplicaService implements ShardService {
     { keysOnly, confirms }: ValuesRequest,
     keys: readonly Uint8Array[],
   ): Promise<ValuesRead> {
-    const read = (replica: ShardReplica) => this.#readValues(replica, keys, keysOnly);
+    const read = (replica: OpenReplica) => this.#readValues(replica, keys, keysOnly);
     return this.#witnessable(keys, confirms, read, ({ values }, claim) => {
       return { ...claim, values };
     });
@@ -248,7 +248,7 @@ export class ReplicaService implements ShardService {
   #witnessable<Found extends Pick<LeaderValues, 'proof'>, Answer>(
     keys: readonly Uint8Array[],
     confirms: boolean,
-    read: (replica: ShardReplica) => Promise<Found>,
+    read: (replica: OpenReplica) => Promise<Found>,
     answer: (found: Found, claim: LeaderClaim) => Answer,
   ): Promise<Answer> {
     const run = async (): Promise<Answer> => {
@@ -269,7 +269,7 @@ export class ReplicaService implements ShardService {
   }
 
   #readValues(
-    { store, barriers }: ShardReplica,
+    { store, barriers }: OpenReplica,
     keys: readonly Uint8Array[],
     keysOnly: boolean,
   ): Promise<LeaderValues> {
@@ -372,10 +372,10 @@ export class ReplicaService implements ShardService {
   }
 
   promiseNow(): WitnessAnswer | null {
-    const node = this.#host.replica?.node;
-    const replica = node?.runningReplica(this.#host.group);
-    if (node === undefined || replica === undefined) return null;
-    return { incarnation: node.self.incarnation, boot: node.boot, ballot: replica.promised };
+    const driver = this.#host.replica?.driver;
+    const replica = driver?.runningReplica(this.#host.group);
+    if (driver === undefined || replica === undefined) return null;
+    return { incarnation: driver.self.incarnation, boot: driver.boot, ballot: replica.promised };
   }
 
   hold(): number | PendingVersion {
@@ -548,21 +548,21 @@ export class ReplicaService implements ShardService {
     };
   }
 
-  #hold(replica: ShardReplica, version: number): void {
+  #hold(replica: OpenReplica, version: number): void {
     replica.store.acquireSnapshotAt(version);
     const holders = this.#held.get(version);
     if (holders === undefined) this.#held.set(version, [replica]);
     else holders.push(replica);
   }
 
-  #serving(): ShardReplica {
+  #serving(): OpenReplica {
     const { replica, isServing } = this.#host;
     if (replica !== null && isServing) return replica;
     throw notLeader(this.#host.leader);
   }
 
   /** The serving replica, if the shard still has the slots of this generation. */
-  #owning(): ShardReplica {
+  #owning(): OpenReplica {
     const replica = this.#serving();
     this.#check(replica.territory.generation);
     return replica;
@@ -632,7 +632,7 @@ export class ReplicaService implements ShardService {
     }
   }
 
-  async #atLeader<T>(work: (replica: ShardReplica) => Promise<T>): Promise<T> {
+  async #atLeader<T>(work: (replica: OpenReplica) => Promise<T>): Promise<T> {
     const replica = this.#serving();
     try {
       return await work(replica);
@@ -642,7 +642,7 @@ export class ReplicaService implements ShardService {
   }
 
   /** After a replica has stopped serving, any error becomes a retry at the next leader. */
-  #leaderError(replica: ShardReplica, error: unknown): unknown {
+  #leaderError(replica: OpenReplica, error: unknown): unknown {
     return isThemisError(error) && !replica.isServing ? notLeader(this.#host.leader) : error;
   }
 
@@ -650,7 +650,7 @@ export class ReplicaService implements ShardService {
    * Scans the version that is current at the call. The first page waits until leadership is
    * confirmed.
    */
-  #iterateNewest(replica: ShardReplica, range: KeyRange): StoreCursor {
+  #iterateNewest(replica: OpenReplica, range: KeyRange): StoreCursor {
     const { store } = replica;
     const { version, committed } = replica.barriers.readVersion();
     store.acquireSnapshotAt(version);
@@ -669,14 +669,14 @@ export class ReplicaService implements ShardService {
   }
 
   /** A cut that has failed releases its versions, while its reads may still be on their way. */
-  #holderOf(version: number): ShardReplica {
+  #holderOf(version: number): OpenReplica {
     const holder = this.#held.get(version)?.at(-1);
     if (holder !== undefined) return holder;
     const message = `Shard ${this.group} no longer holds version ${version}; read again.`;
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
-  async #ofHolder<T>(holder: ShardReplica, work: () => Promise<T>): Promise<T> {
+  async #ofHolder<T>(holder: OpenReplica, work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
@@ -685,7 +685,7 @@ export class ReplicaService implements ShardService {
   }
 
   /** Maps an error to THEMIS_UNAVAILABLE if the state that pinned the version was closed. */
-  #failureOf(holder: ShardReplica, error: unknown): unknown {
+  #failureOf(holder: OpenReplica, error: unknown): unknown {
     if (!isThemisError(error) || holder.isReadable) return error;
     const message = `Node ${this.node}, which held this snapshot, had to close its state. Take a new one.`;
     return new ThemisError('THEMIS_UNAVAILABLE', message, error);

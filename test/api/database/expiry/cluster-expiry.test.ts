@@ -49,7 +49,7 @@ test('what was put at one leader is deleted by the next one, on all nodes alike'
   });
   await Promise.all([...puts, store.put(bytes('kept'), bytes('v'))]);
   const { cluster } = store;
-  const leader = must(cluster.leaderOf(1), 'the shard has a leader').node.self.node;
+  const leader = must(cluster.leaderOf(1), 'the shard has a leader').driver.self.node;
   await transferLeader(cluster, 1, (leader % 3) + 1);
   await until('they have expired', () => clock.wallMs() >= expiresMs);
   assert.is(await store.get(bytes('short3')), undefined);
@@ -74,7 +74,7 @@ test('nodes whose clocks differ by hours hold the same, whoever leads', async ()
     return store.write([{ type: 'put', key: bytes(key), value: bytes('v'), expiresMs }]);
   };
   const { cluster } = store;
-  const leader = () => cluster.leaderOf(1)?.node.self.node;
+  const leader = () => cluster.leaderOf(1)?.driver.self.node;
   await put('half an hour', hourMs / 2);
   await put('a day', 24 * hourMs);
   for (const node of [1, 2, 3]) {

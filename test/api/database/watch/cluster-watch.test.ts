@@ -17,7 +17,7 @@ const { kernel } = loadKernel();
 const release = keepProcessAlive();
 test.after(release);
 
-const leaderNode = (store: ClusterStore) => store.cluster.leaderOf(1)?.node.self.node ?? 1;
+const leaderNode = (store: ClusterStore) => store.cluster.leaderOf(1)?.driver.self.node ?? 1;
 
 async function nextValue(watch: CommitStream): Promise<string> {
   const changes = (await watch.next())?.changes ?? [];

@@ -47,7 +47,7 @@ test('a node that is stopped while clients write costs none of them an error', a
   const store = await openOnDisk(newDisk(), clusterOptions({ shards: 2 }));
   const writers = writersOn(store, 16);
   await writers.until(200);
-  const leader = store.cluster.leaderOf(1)?.node.self.node ?? 0;
+  const leader = store.cluster.leaderOf(1)?.driver.self.node ?? 0;
   await store.cluster.stopNode(leader);
   await writers.until(200);
   await writers.stop();
@@ -70,7 +70,7 @@ test('leadership that is handed over while clients write costs none of them an e
   const writers = writersOn(store, 16);
   for (let round = 0; round < 4; round++) {
     await writers.until(100);
-    const leader = store.cluster.leaderOf(1)?.node.self.node ?? 0;
+    const leader = store.cluster.leaderOf(1)?.driver.self.node ?? 0;
     await transferLeader(store.cluster, 1, (leader % 3) + 1);
   }
   await writers.stop();

@@ -122,7 +122,7 @@ async function expectAgreement(store: ClusterStore, kept: readonly number[]): Pr
     await world.moment();
   }
   for (let node = 1; node <= cluster.nodes.length; node++) {
-    while ((await cluster.whenServed(1)).node.self.node !== node) {
+    while ((await cluster.whenServed(1)).driver.self.node !== node) {
       assert.not.ok(isLate(), `node ${node} does not lead`);
       await transferLeader(cluster, 1, node);
       await world.moment();

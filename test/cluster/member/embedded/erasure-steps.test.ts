@@ -35,7 +35,7 @@ test('steps take turns, and a failed one is an obstacle with its own message', a
 test('a leader of the metadata shard that cannot confirm itself once still answers', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions());
   const leader = await store.cluster.whenServed(0);
-  const node = must(store.cluster.erasingNodes[leader.node.self.node - 1], 'it runs');
+  const node = must(store.cluster.erasingNodes[leader.driver.self.node - 1], 'it runs');
   await node.erase({ step: 'begin' });
   leader.confirm = () => Promise.reject(notLeader(null));
   const answer = node.erase({ step: 'begin' });

@@ -29,7 +29,7 @@ async function openCluster() {
   );
   await db.open();
   const { cluster } = must(opened[0], 'the store is open');
-  const leader = async () => (await cluster.whenServed(1)).node;
+  const leader = async () => (await cluster.whenServed(1)).driver;
   return {
     db,
     stopLeader: async () => cluster.stopNode((await leader()).self.node),

@@ -23,7 +23,7 @@ const stateOf = (node: number, group: number) =>
   `/cluster/node-${node}/shards/group-${group}/state`;
 
 function leaderOf(store: ClusterStore): number {
-  return store.cluster.leaderOf(1)?.node.self.node ?? 0;
+  return store.cluster.leaderOf(1)?.driver.self.node ?? 0;
 }
 
 async function until(what: string, holds: () => boolean): Promise<void> {

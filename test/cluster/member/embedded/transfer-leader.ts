@@ -6,5 +6,5 @@ export async function transferLeader(cluster: Cluster, group: number, to: number
   const leader = cluster.leaderOf(group);
   if (leader === null) return false;
   leader.log.flush();
-  return leader.node.transfer(group, to);
+  return leader.driver.transfer(group, to);
 }

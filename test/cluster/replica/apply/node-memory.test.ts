@@ -73,11 +73,11 @@ test('a leader keeps few entries that all have, and all that a stopped member la
     const value = new Uint8Array(valueBytes);
     for (let i = 0; i < 100; i++) await store.put(bytes('key'), value);
   };
-  const led = () => must(store.cluster.leaderOf(1)?.node.replica(1), 'a leader');
+  const led = () => must(store.cluster.leaderOf(1)?.driver.replica(1), 'a leader');
   await write(limits.linkingRebaseBytes / 64);
   assert.ok(led().memoryBytes < 200 * KiB, `${led().memoryBytes} bytes`);
   const follower = store.cluster.hostsOf(1).find(({ isServing }) => !isServing);
-  must(follower, 'a follower').node.stop();
+  must(follower, 'a follower').driver.stop();
   const lacked = led().nextIndex;
   await write(4 * KiB);
   assert.ok(led().firstIndex <= lacked);
@@ -131,7 +131,7 @@ for (const [name, change, expected] of settling) {
       trim: (index: number) => (droppedUpTo = index),
     };
     const deps = {
-      node: { self: { node: 1 }, runningReplica: () => replica, hears: () => it.hearsAll },
+      driver: { self: { node: 1 }, runningReplica: () => replica, hears: () => it.hearsAll },
       state: { client: { appliedIndex: 9 } },
       changes: it,
       isTakingSnapshot: () => it.isTakingSnapshot,

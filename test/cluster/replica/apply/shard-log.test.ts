@@ -70,7 +70,7 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   };
   const log = new ShardLog({
     memory,
-    node: node as never,
+    driver: node as never,
     group: 3,
     appliedIndex: 0,
     blockBytesMax,

@@ -41,7 +41,7 @@ test('only a short journal is written again while the disk has no free space', a
   const bounds: (number | undefined)[] = [];
   const timers = { every: (_ms: number, check: () => void) => checks.push(check) };
   watchPinnedSegments({ log, timers } as never, {
-    hosted: () => ({ listener: {} }) as never,
+    driven: () => ({ listener: {} }) as never,
     rebase: (_group, bytesMax) => {
       bounds.push(bytesMax);
       return false;

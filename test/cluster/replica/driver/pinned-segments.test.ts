@@ -36,7 +36,7 @@ async function snapshotsOf(statesBytes: readonly number[], spaceLeft: number): P
   let check = (): void => undefined;
   const timers = { every: (_ms: number, task: () => void) => (check = task) };
   watchPinnedSegments({ log, timers, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
-    hosted: (group) => groups[group] as never,
+    driven: (group) => groups[group] as never,
     rebase: () => false,
   });
   // The polls of the start.
@@ -71,7 +71,7 @@ test('links wait for five seconds after a start, unless it logs much', async () 
     const watched = { self: { node: 1 }, log, timers, clock: new ManualClock() };
     const replica = { membership: { members: [{ node: 1 }] } };
     watchPinnedSegments({ ...watched, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
-      hosted: () => ({ replica, listener: { linksWanted: () => (isLinked = true) } }) as never,
+      driven: () => ({ replica, listener: { linksWanted: () => (isLinked = true) } }) as never,
       rebase: () => false,
     });
     let polls = 0;
@@ -103,7 +103,7 @@ async function linkTimes(
     const listener = { linksWanted: () => times.set(self.node, clock.monotonicMs()) };
     const watched = { self, log, clock, timers: memoryTimers(clock) };
     watchPinnedSegments({ ...watched, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
-      hosted: () => ({ replica: { membership: { members } }, listener }) as never,
+      driven: () => ({ replica: { membership: { members } }, listener }) as never,
       rebase: () => false,
     });
     return log;

@@ -9,7 +9,7 @@ import {
   rangeAnswerCodec,
   rangeQueryCodec,
 } from '../../../../src/cluster/replica/repair/range-messages.js';
-import type { ShardReplica } from '../../../../src/cluster/replica/shard/shard-replica.js';
+import type { OpenReplica } from '../../../../src/cluster/replica/shard/open-replica.js';
 import { bufferOf } from '../../../../src/runtime/base/index.js';
 import { bodyOf, bodyReader } from '../../../../src/runtime/codec/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
@@ -25,15 +25,15 @@ const partOf = <T>(members: NoInfer<Partial<T>>): T => members as T;
 function played() {
   const answers: string[] = [];
   const range = { from: Buffer.from('c'), to: Buffer.from('e') };
-  const replica = partOf<ShardReplica>({
+  const replica = partOf<OpenReplica>({
     doubts: { ranges: [{ ...range, hidesOlder: false, newestVersion: 1 }], aheadUntil: 0 },
     isExact: true,
-    log: partOf<ShardReplica['log']>({ committedIndex: 1 }),
+    log: partOf<OpenReplica['log']>({ committedIndex: 1 }),
     whenApplied: async () => undefined,
   });
   const page: unknown = { from: Buffer.of(), to: Buffer.of(), changed: [], index: 1 };
   const pass = partOf<Pass>({ step: async <T>() => page as T });
-  const node = partOf<ReturnType<RangeExchangeDeps['node']>>({
+  const node = partOf<ReturnType<RangeExchangeDeps['driver']>>({
     isRunning: true,
     send: (to, message) => {
       if (message.type !== 'rangeAnswer') return;
@@ -45,7 +45,7 @@ function played() {
     background: partOf<Backend['background']>({ begin: () => pass }),
   });
   const exchange = new RangeExchange(
-    partOf<RangeExchangeDeps>({ replica: () => replica, node: () => node, backend }),
+    partOf<RangeExchangeDeps>({ replica: () => replica, driver: () => node, backend }),
   );
   const ask = (peer: number, from: string, to: string): Promise<void> => {
     const summary = {
@@ -73,7 +73,7 @@ test('one page is read for each peer at a time', async () => {
 test('a page that takes five times the first wait arrives at the fourth attempt', async () => {
   const clock = new ManualClock();
   const timers = memoryTimers(clock);
-  const node = partOf<ReturnType<RangeExchangeDeps['node']>>({
+  const node = partOf<ReturnType<RangeExchangeDeps['driver']>>({
     isRunning: true,
     boot: 1,
     hears: () => true,
@@ -85,7 +85,7 @@ test('a page that takes five times the first wait arrives at the fourth attempt'
     },
   });
   const backend = partOf<Backend>({ timers });
-  const exchange = new RangeExchange(partOf<RangeExchangeDeps>({ node: () => node, backend }));
+  const exchange = new RangeExchange(partOf<RangeExchangeDeps>({ driver: () => node, backend }));
   const summary = { from: Buffer.of(), chunks: [] };
   const areAnswered = [];
   for (let attempt = 0; attempt < 4; attempt++) {

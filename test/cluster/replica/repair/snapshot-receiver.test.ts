@@ -1,7 +1,7 @@
 /** A snapshot's file on its way to a member: whole, in parts, damaged, interrupted, repeated. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ReplicaNode } from '../../../../src/cluster/replica/driver/replica-node.js';
+import type { NodeDriver } from '../../../../src/cluster/replica/driver/node-driver.js';
 import {
   type InstalledSnapshot,
   SnapshotReceiver,
@@ -83,7 +83,7 @@ function world(to: FileSystem = folder()) {
   };
   const common = {
     group: 1,
-    node: () => node as Pick<ReplicaNode, keyof typeof node> as ReplicaNode,
+    driver: () => node as Pick<NodeDriver, keyof typeof node> as NodeDriver,
     setting: { directory: '/s', kernel: undefined, identity },
     failed: (_node: number, error: unknown) => failures.push(error),
   };

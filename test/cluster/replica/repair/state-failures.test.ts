@@ -79,8 +79,8 @@ async function openFailing(options: ThemisOptions = {}, fileSystem = new MemoryF
   const stores = new FailingStores();
   // With ticks, since a log in memory looks for free space only then.
   const store = await openOnDisk({ fileSystem, stores }, clusterOptions(options), fileSystem, true);
-  const { node } = await store.cluster.whenServed(1);
-  return { store, stores, fileSystem, leader: node.self.node };
+  const { driver } = await store.cluster.whenServed(1);
+  return { store, stores, fileSystem, leader: driver.self.node };
 }
 
 async function write(store: ClusterStore, name: string, count = 50): Promise<void> {
@@ -179,7 +179,7 @@ test('a new leader serves only when its state has every commit', async () => {
   stores.held = held.promise;
   await write(store, 'k', 1);
   const next = (leader % 3) + 1;
-  const host = store.cluster.hostsOf(1).find(({ node }) => node.self.node === next);
+  const host = store.cluster.hostsOf(1).find(({ driver }) => driver.self.node === next);
   while (host?.leader !== next) {
     await transferLeader(store.cluster, 1, next);
     await new Promise(setImmediate);
@@ -295,7 +295,7 @@ test('the state of an only replica is made anew from entries that have left memo
   await store.takeSnapshot();
   // Less than the snapshot, so there is no other one yet; more than memory keeps.
   await fill(64, 2);
-  const replica = store.cluster.leaderOf(1)?.node.replica(1);
+  const replica = store.cluster.leaderOf(1)?.driver.replica(1);
   assert.ok(must(replica, 'it leads').firstIndex > 100);
   stores.fail(1, 'get', 'THEMIS_STATE_CORRUPT', 1);
   await store.get(bytes('k90')).catch(() => undefined); // It may be answered by the new state.

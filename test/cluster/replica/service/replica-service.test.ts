@@ -2,9 +2,9 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { ShardHost } from '../../../../src/cluster/replica/host/shard-host.js';
 import { ReplicaService } from '../../../../src/cluster/replica/service/replica-service.js';
-import type { ShardReplica } from '../../../../src/cluster/replica/shard/shard-replica.js';
-import type { ReplicaHost } from '../../../../src/cluster/replica/supervisor/replica-host.js';
+import type { OpenReplica } from '../../../../src/cluster/replica/shard/open-replica.js';
 import { codeOf, isThemisError, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
@@ -29,9 +29,9 @@ test('a read asks the leader whether it leads still', async () => {
     replica: Object.assign(replica, {
       territory: { generation: 0 },
       barriers: { hasLocks: false },
-    }) as Pick<ShardReplica, 'isServing' | 'confirm'> as ShardReplica,
+    }) as Pick<OpenReplica, 'isServing' | 'confirm'> as OpenReplica,
   };
-  const service = new ReplicaService(host as Partial<ReplicaHost> as ReplicaHost, 1);
+  const service = new ReplicaService(host as Partial<ShardHost> as ShardHost, 1);
   const error = await service.getMany([bytes('k')], newest).catch((thrown: unknown) => thrown);
   assert.ok(isThemisError(error, 'THEMIS_NOT_LEADER'));
   assert.is(error.hints.leader, 3);
@@ -40,7 +40,7 @@ test('a read asks the leader whether it leads still', async () => {
 test('only the leader answers; the others name it', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions());
   await store.put(bytes('k'), bytes('v'));
-  const { node: leader } = (await store.cluster.whenServed(1)).node.self;
+  const { node: leader } = (await store.cluster.whenServed(1)).driver.self;
   for (const service of store.cluster.servicesOf(1)) {
     const leads = service.node === leader;
     const calls = [
@@ -68,7 +68,7 @@ test('a session goes on at the next leader, which knows what was written', async
   const store = await openOnDisk(newDisk(), clusterOptions());
   const services = store.cluster.servicesOf(1);
   const leading = async () => {
-    const { node } = (await store.cluster.whenServed(1)).node.self;
+    const { node } = (await store.cluster.whenServed(1)).driver.self;
     return must(services[node - 1], 'it is there');
   };
   const first = await leading();

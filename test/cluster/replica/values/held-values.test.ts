@@ -19,7 +19,7 @@ const options = clusterOptions({ snapshotLogBytes: MiB, compression: false });
 
 /** Another node leads the shard when it resolves. */
 async function moveLeader({ cluster }: ClusterStore): Promise<void> {
-  const leader = () => cluster.leaderOf(1)?.node.self.node;
+  const leader = () => cluster.leaderOf(1)?.driver.self.node;
   const first = leader();
   for (let next = 0; leader() === first || leader() === undefined; next++) {
     await transferLeader(cluster, 1, (next % 3) + 1);
@@ -65,7 +65,7 @@ for (const deleter of ['its own node', 'the next leader']) {
     const { blob } = must((await store.stat(key))?.large, 'it is large');
     const snapshot = store.acquireSnapshot();
     assert.ok(value.equals(must(await store.get(key, snapshot), 'the snapshot has it')));
-    const { node } = (await store.cluster.whenServed(1)).node.self;
+    const { node } = (await store.cluster.whenServed(1)).driver.self;
     if (deleter === 'its own node') await store.delete(key);
     await moveLeader(store);
     setReachable(store, node, false);
@@ -83,7 +83,7 @@ for (const deleter of ['its own node', 'the next leader']) {
 
 test('a value of this leadership frees its space beside a silent node', async () => {
   const store = await openOnDisk(newDisk(), options);
-  const { node } = (await store.cluster.whenServed(1)).node.self;
+  const { node } = (await store.cluster.whenServed(1)).driver.self;
   const { fragments } = must(store.cluster.nodes[node - 1], 'it runs').largeValues;
   const count = () => fragments.opened?.devices[0]?.fragments ?? 0;
   setReachable(store, (node % 3) + 1, false);

@@ -42,7 +42,7 @@ test('a value beyond the log is spread over the nodes, and read from any two of 
   assert.is(stat.bytes, value.length);
   assert.is(stat.large?.present, stat.large?.fragments);
   for (const node of [1, 2, 3]) {
-    if (store.cluster.leaderOf(1)?.node.self.node === node) continue;
+    if (store.cluster.leaderOf(1)?.driver.self.node === node) continue;
     await store.cluster.stopNode(node);
     break;
   }
@@ -118,7 +118,7 @@ test('a value that one leader took is written at the next one', async () => {
   const { cluster } = store;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield value.subarray(0, 3 * MiB);
-    const leader = must(cluster.leaderOf(1), 'it leads').node.self.node;
+    const leader = must(cluster.leaderOf(1), 'it leads').driver.self.node;
     assert.ok(await transferLeader(cluster, 1, (leader % 3) + 1));
     yield value.subarray(3 * MiB);
   }

@@ -99,7 +99,7 @@ test('a long value is verified in steps, at the next leader as well', async () =
   const store = await openOnDisk(newDisk(), clusterOptions({ redundancy: 'MIRROR:2' }));
   const stripes = limits.verifiedStripesMax + 1;
   await store.put(key, Buffer.alloc(stripes * 4 * MiB, 'frames'));
-  const leader = must(store.cluster.leaderOf(1), 'it leads').node;
+  const leader = must(store.cluster.leaderOf(1), 'it leads').driver;
   let stopped: Promise<void> | null = null;
   const job = await store.blobs.repair({ kind: 'scrub' }, ({ bytes: read }) => {
     if (read > 0) stopped ??= store.cluster.stopNode(leader.self.node);

@@ -38,7 +38,7 @@ async function checkStored(store: RoutedStore): Promise<void> {
 async function leaderNode({ cluster }: ClusterStore): Promise<number> {
   for (;;) {
     const leader = cluster.leaderOf(1);
-    if (leader !== undefined && leader !== null) return leader.node.self.node;
+    if (leader !== undefined && leader !== null) return leader.driver.self.node;
     await pass(5);
   }
 }

@@ -64,7 +64,7 @@ async function survey(store: ClusterStore): Promise<void> {
 test('fragments of a lost node are made anew on the others', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ redundancy: 'MIRROR:2' }));
   await store.put(key, value);
-  const lost = store.cluster.leaderOf(1)?.node.self.node === 1 ? 2 : 1;
+  const lost = store.cluster.leaderOf(1)?.driver.self.node === 1 ? 2 : 1;
   await store.cluster.stopNode(lost);
   await until(() => isWhole(store));
   assert.ok(value.equals(must(await store.get(key), 'two nodes have all of it')));
@@ -164,7 +164,7 @@ test('how many more fragments may be lost is told while there are too few nodes'
   const store = await openOnDisk(newDisk(), clusterOptions({ redundancy: '2+1' }));
   await store.put(key, value);
   const leader = must(store.cluster.leaderOf(1), 'it leads');
-  await store.cluster.stopNode((leader.node.self.node % 3) + 1);
+  await store.cluster.stopNode((leader.driver.self.node % 3) + 1);
   await until(() => must(store.status().groups, 'it is a cluster').every(({ leader }) => leader));
   await survey(store);
   assert.equal(await toldOf(store), [

@@ -6,7 +6,7 @@ import { limits } from '../../../runtime/config/index.js';
 import { type KeyValueStore, pagesOf, toStoredKey } from '../../../storage/state/index.js';
 import type { ErasureWaits, Obstacle } from '../../../store/contract/index.js';
 import { eraseExpired, eraseState, lostKeys } from '../../../store/core/index.js';
-import type { ReplicaHost } from './replica-host.js';
+import type { ShardHost } from './shard-host.js';
 
 export const unreadyReplica: Obstacle = {
   cause: 'replica',
@@ -25,7 +25,7 @@ const storedRecordKeys = {
 
 /** `mark` is an entry that the shard's leader has logged after the erasure began. */
 export async function eraseReplica(
-  host: ReplicaHost,
+  host: ShardHost,
   mark: number,
   waits: ErasureWaits,
 ): Promise<Obstacle[]> {
@@ -34,7 +34,7 @@ export async function eraseReplica(
   if (host.hasLostKeys) return [lostKeys];
   const replica = isSettled ? host.replica : null;
   if (replica === null) return [unreadyReplica];
-  const { backend, node, group } = host;
+  const { backend, driver, group } = host;
   const { state, checkpoint } = replica;
   // The record of a transaction has its values until every shard has applied them.
   const records = await waits.untilGone('transaction', () => recordsIn(state.store));
@@ -51,7 +51,7 @@ export async function eraseReplica(
   if (inState !== null) obstacles.push(inState);
 
   await checkpoint.take(undefined, 1);
-  const hasMovedBase = () => (node.runningReplica(group)?.journalBase ?? -1) >= version;
+  const hasMovedBase = () => (driver.runningReplica(group)?.journalBase ?? -1) >= version;
   if (!(await waits.until('replica', hasMovedBase))) return [unreadyReplica];
   return obstacles;
 }

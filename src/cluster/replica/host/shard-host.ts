@@ -51,9 +51,9 @@ import {
   prepareOrSalvage,
   prepareReplicaState,
 } from '../apply/replica-state.js';
-import type { GroupListener } from '../driver/hosted-replica.js';
+import type { GroupListener } from '../driver/driven-group.js';
 import { LaggingMembers, type LogOnDisk } from '../driver/lagging-members.js';
-import type { ReplicaNode } from '../driver/replica-node.js';
+import type { NodeDriver } from '../driver/node-driver.js';
 import { AsideExpiry } from '../repair/aside-expiry.js';
 import { LogFeed } from '../repair/log-feed.js';
 import { RangeExchange } from '../repair/range-exchange.js';
@@ -63,11 +63,11 @@ import { RestoreSources, type RestoreSourcesDeps } from '../repair/restore-sourc
 import { type InstalledSnapshot, SnapshotReceiver } from '../repair/snapshot-receiver.js';
 import { SnapshotSender, type SnapshotSenderOptions } from '../repair/snapshot-sender.js';
 import { endsBeforeLog, lostKeys, StateFailure } from '../repair/state-failure.js';
-import { type HostedDeps, ShardReplica } from '../shard/shard-replica.js';
+import { type HostedDeps, OpenReplica } from '../shard/open-replica.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { stoppedError } from './open-errors.js';
 
-export interface ReplicaHostOptions
+export interface ShardHostOptions
   extends HostedDeps,
     Pick<RestoreSourcesDeps, 'floorRecord'>,
     Pick<SnapshotSenderOptions, 'copyRate'> {
@@ -93,8 +93,8 @@ const scarceChecksMin = 2;
  * Invariants: at most one replica is open; `#changes` serializes every opening and replacement of
  * it; a failed state does not lead, unless it is only stalled; no state leads while it is fed.
  */
-export class ReplicaHost implements GroupListener {
-  readonly #options: ReplicaHostOptions;
+export class ShardHost implements GroupListener {
+  readonly #options: ShardHostOptions;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly lagging: LaggingMembers;
@@ -109,8 +109,8 @@ export class ReplicaHost implements GroupListener {
   /** Null until the group has a folder here. */
   #prepared: PreparedReplica | null;
   #dormancy: 'dormant' | 'waking' | null = null;
-  #node: ReplicaNode | null = null;
-  #replica: ShardReplica | null = null;
+  #driver: NodeDriver | null = null;
+  #replica: OpenReplica | null = null;
   /** Serializes installs, restores and retirements. */
   readonly #changes = new SerialQueue();
   readonly #failure: StateFailure;
@@ -121,13 +121,13 @@ export class ReplicaHost implements GroupListener {
   #lastCopyFailure = '';
   #isClosed = false;
 
-  constructor(options: ReplicaHostOptions, prepared: PreparedReplica | null) {
+  constructor(options: ShardHostOptions, prepared: PreparedReplica | null) {
     this.#options = options;
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
     this.#aside = new AsideExpiry(options, () => this.#wholeReplica);
     this.#noteDamage();
-    const deps = { ...options, node: () => this.node };
+    const deps = { ...options, driver: () => this.driver };
     this.lagging = new LaggingMembers({
       ...deps,
       stateBytes: () => this.#replica?.checkpoint.newest?.bytes ?? 0,
@@ -177,12 +177,12 @@ export class ReplicaHost implements GroupListener {
     return this.#options.values;
   }
 
-  get node(): ReplicaNode {
-    return must(this.#node, 'the slot is hosted');
+  get driver(): NodeDriver {
+    return must(this.#driver, 'the slot is hosted');
   }
 
   /** Null while it is dormant or a snapshot is installed, and before the node runs. */
-  get replica(): ShardReplica | null {
+  get replica(): OpenReplica | null {
     return this.#replica;
   }
 
@@ -191,7 +191,7 @@ export class ReplicaHost implements GroupListener {
     return this.#wholeReplica?.digests ?? null;
   }
 
-  get #wholeReplica(): ShardReplica | null {
+  get #wholeReplica(): OpenReplica | null {
     return this.isRestoring ? null : this.#replica;
   }
 
@@ -211,7 +211,7 @@ export class ReplicaHost implements GroupListener {
 
   /** The last known leader. */
   get leader(): number | null {
-    return this.#node?.runningReplica(this.group)?.leader ?? null;
+    return this.#driver?.runningReplica(this.group)?.leader ?? null;
   }
 
   get appliedIndex(): number {
@@ -225,7 +225,7 @@ export class ReplicaHost implements GroupListener {
   get #heldIndex(): number {
     const { firstIndex = 0, journalBase = 0 } = this.#paxos ?? {};
     if (this.#failure.isActive) return Math.max(0, Math.min(firstIndex - 1, journalBase) - 1);
-    return Math.min(this.appliedIndex, this.node.replica(this.group)?.wholeCommit ?? 0);
+    return Math.min(this.appliedIndex, this.driver.replica(this.group)?.wholeCommit ?? 0);
   }
 
   /** The last entry that the state had when it was opened. */
@@ -251,7 +251,7 @@ export class ReplicaHost implements GroupListener {
     if (this.#replica !== null) return this.#replica.log.isFlooded;
     // In a group without a quorum with room, a new leader serves no read until a quorum accepts
     // its first entry.
-    if (lacksSpace) return this.node.room?.needsFullDisks(this.group) !== true;
+    if (lacksSpace) return this.driver.room?.needsFullDisks(this.group) !== true;
     return this.#phase.kind !== 'repairing';
   }
 
@@ -260,7 +260,7 @@ export class ReplicaHost implements GroupListener {
     const { reports } = this.lagging;
     const own = this.#receiver.continued?.progress.report;
     if (own === undefined) return reports;
-    return [...reports, { shard: this.group, node: this.node.self.node, attempt: 1, ...own }];
+    return [...reports, { shard: this.group, node: this.driver.self.node, attempt: 1, ...own }];
   }
 
   /** A learner's log may be complete while its state still lacks the rest of a copy. */
@@ -270,7 +270,7 @@ export class ReplicaHost implements GroupListener {
 
   /** Problems of this replica, in sentences. */
   get findings(): readonly string[] {
-    const { node } = this.node.self;
+    const { node } = this.driver.self;
     const where = `Node ${node}, ${groupName(this.group)}`;
     const findings = this.#failure.findings(node, where);
     const { kind } = this.#phase;
@@ -287,15 +287,15 @@ export class ReplicaHost implements GroupListener {
    * stopped meanwhile.
    */
   async open(
-    node: ReplicaNode,
+    driver: NodeDriver,
     recovered: RecoveredGroup,
     records: readonly JournalRecord[] = [],
   ): Promise<() => void> {
-    this.#node = node;
+    this.#driver = driver;
     this.#committedIndex = recovered.baseIndex;
     this.#sessions = WriteSessionTable.decode(recovered.sessions, this.#kernel);
     const isEmpty = !hasEntries(recovered) && records.length === 0 && this.appliedIndex === 0;
-    const isMember = memberOf(recovered.membership, node.self.node) !== undefined;
+    const isMember = memberOf(recovered.membership, driver.self.node) !== undefined;
     if (isEmpty && !isMember && !this.#receiver.hasFiles) this.#dormancy = 'dormant';
     await this.#changes.take(async () => {
       if (this.#isClosed || this.isDormant) return;
@@ -306,12 +306,12 @@ export class ReplicaHost implements GroupListener {
       this.#replica = await this.#open(prepared, journalBaseOf(recovered));
     });
     const requireRunning = (): void => {
-      if (this.#isClosed || !node.isRunning) throw stoppedError();
+      if (this.#isClosed || !driver.isRunning) throw stoppedError();
     };
     requireRunning();
     return () => {
       requireRunning();
-      node.addGroup({ group: this.group, recovered, listener: this, records });
+      driver.addGroup({ group: this.group, recovered, listener: this, records });
       this.#sender.resume();
       if (this.#failure.isActive) this.#stopServing();
       else if (this.#replica?.doubts.ranges.length) this.#resumeRepair(this.#replica);
@@ -434,14 +434,14 @@ export class ReplicaHost implements GroupListener {
     if (replica === undefined || this.#isClosed || this.isDormant) return;
     // The group has added this node again since that epoch.
     const { membership } = replica;
-    if (membership.epoch >= epoch && memberOf(membership, this.node.self.node)) return;
+    if (membership.epoch >= epoch && memberOf(membership, this.driver.self.node)) return;
     const { backend, setting } = this.#options;
     const emptied = replica.emptied(epoch);
     const records = [firstRecord(emptied)];
-    this.node.addGroup({ group: this.group, recovered: emptied, listener: this, records });
+    this.driver.addGroup({ group: this.group, recovered: emptied, listener: this, records });
     this.#committedIndex = 0;
     this.#sessions = new WriteSessionTable();
-    await this.node.whenJournalled(this.group);
+    await this.driver.whenJournalled(this.group);
     await this.#closeReplica();
     const damage = stateDamage('The replica moved to another node.');
     await backend.compute('mark-corrupt', { ...setting, damage, areSnapshotsWrong: true });
@@ -471,16 +471,16 @@ export class ReplicaHost implements GroupListener {
   async #open(
     prepared: PreparedReplica,
     journalBase = this.#paxos?.journalBase ?? this.#committedIndex,
-  ): Promise<ShardReplica> {
+  ): Promise<OpenReplica> {
     const { backend } = this.#options;
-    let opened: ShardReplica | undefined;
+    let opened: OpenReplica | undefined;
     const state = await openReplicaState(backend, prepared, this.#options, {
       ...stateListenerOf(() => opened?.store),
       hasLostKeys: () => opened?.hasLostKeys === true,
     });
-    opened = new ShardReplica({
+    opened = new OpenReplica({
       ...this.#options,
-      node: this.node,
+      driver: this.driver,
       state,
       opened: prepared.prepared.checked ?? {},
       found: prepared.survey.snapshots,
@@ -496,7 +496,7 @@ export class ReplicaHost implements GroupListener {
 
   /** Returns undefined once the node has stopped. */
   get #paxos(): PaxosGroup | undefined {
-    return this.node.runningReplica(this.group);
+    return this.driver.runningReplica(this.group);
   }
 
   get #kernel(): Kernel {
@@ -545,13 +545,13 @@ export class ReplicaHost implements GroupListener {
   /** Rebuilds the state from the snapshot; the group then continues after it. */
   async #install(snapshot: InstalledSnapshot, adopt?: () => Promise<void>): Promise<void> {
     const { index, sessions, ...rest } = snapshot;
-    if (this.#isClosed || !this.node.isRunning || index <= this.#heldIndex) return;
+    if (this.#isClosed || !this.driver.isRunning || index <= this.#heldIndex) return;
     // The rebuild would prefer the wrong snapshots; the leader offers this one again.
     if (this.#failure.areSnapshotsWrong) {
       const message = 'Snapshots of a state that differs are removed first; send this one again.';
       throw new ThemisError('THEMIS_UNAVAILABLE', message);
     }
-    this.node.stateUsable(this.group, false);
+    this.driver.stateUsable(this.group, false);
     // A log that extends past the snapshot has newer sessions.
     if (index > this.#committedIndex)
       this.#sessions = WriteSessionTable.decode(sessions, this.#kernel);
@@ -559,18 +559,18 @@ export class ReplicaHost implements GroupListener {
     await adopt?.();
     this.#failure.hasWrongRecord = false;
     const replica = await this.#reopen(index);
-    if (!this.#isClosed && this.node.isRunning) {
+    if (!this.#isClosed && this.driver.isRunning) {
       const event = { type: 'snapshotInstalled', index, ...rest } as const;
       this.#committedIndex = Math.max(this.#committedIndex, index);
       const counted = this.#encodedSessions();
       probe('copy installed');
-      this.node.snapshotInstalled(this.group, { ...event, sessions: counted });
+      this.driver.snapshotInstalled(this.group, { ...event, sessions: counted });
     }
     await this.#serve(replica);
   }
 
   /** The other replicas keep serving while this state is restored. */
-  #stateFailed(replica: ShardReplica, error: ThemisError): void {
+  #stateFailed(replica: OpenReplica, error: ThemisError): void {
     if (replica !== this.#replica || this.#isClosed) return;
     if (this.#failure.isActive && (replica.isStalled || this.#failure.damage !== null)) return;
     this.#failure.begin(error);
@@ -582,11 +582,11 @@ export class ReplicaHost implements GroupListener {
    * A state that is closed on a full disk may not open again, so a stalled state stays open until
    * space has been free for a while. Meanwhile it may lead, if its group has no quorum with room.
    */
-  #awaitSpace(replica: ShardReplica, scarceChecks = 0): void {
+  #awaitSpace(replica: OpenReplica, scarceChecks = 0): void {
     const { backend, setting } = this.#options;
-    const { node, group, log } = replica;
+    const { driver, group, log } = replica;
     const isCurrent = () => replica === this.#replica && !this.#isClosed;
-    const isWaiting = () => isCurrent() && node.isRunning && this.#failure.damage === null;
+    const isWaiting = () => isCurrent() && driver.isRunning && this.#failure.damage === null;
     const check = async (): Promise<void> => {
       const unflushedBytes = replica.state.store.tables?.unflushedBytes() ?? 0;
       const query = { ...setting, statePath: stateDirectory(setting.directory), unflushedBytes };
@@ -599,22 +599,22 @@ export class ReplicaHost implements GroupListener {
       else if (isTooEarly) this.#awaitSpace(replica, scarceChecks + 1);
       else this.#stopServing();
     };
-    const isNeeded = node.room?.needsFullDisks(group) === true;
+    const isNeeded = driver.room?.needsFullDisks(group) === true;
     const hasAllEntries = !log.isBusy && this.#phase.kind !== 'feeding' && replica.isWhole;
-    node.stateUsable(group, replica.isStalled && hasAllEntries && isNeeded);
+    driver.stateUsable(group, replica.isStalled && hasAllEntries && isNeeded);
     this.#failure.retryLater(() => {
       if (isWaiting()) void check();
     }, limits.fullDiskCheckMs);
   }
 
   #stopServing(): void {
-    this.node.stateUsable(this.group, false);
+    this.driver.stateUsable(this.group, false);
     this.#options.changed(this.group);
     this.#restoreSoon();
   }
 
   #restoreLater(error: unknown): void {
-    if (this.#isClosed || !this.node.isRunning) return;
+    if (this.#isClosed || !this.driver.isRunning) return;
     this.#failure.restoreFailed(error);
     if (this.#failure.lacksSpace) this.#options.spendReserve?.();
     this.#restoreSoon();
@@ -638,7 +638,7 @@ export class ReplicaHost implements GroupListener {
     // First, because the replica may be writing a snapshot.
     await this.#closeReplica();
     await this.#markDamage();
-    this.#failure.requireSoundSnapshot(![null, this.node.self.node].includes(group.leader));
+    this.#failure.requireSoundSnapshot(![null, this.driver.self.node].includes(group.leader));
     // A salvage reads every table, so it is not repeated while the copy is on its way.
     const isAlone = group.membership.members.length === 1;
     const maySalvage = isAlone || !this.#receiver.isReceiving;
@@ -647,8 +647,8 @@ export class ReplicaHost implements GroupListener {
   }
 
   /** At a start, the local files get another try: the error of a device may have passed. */
-  #resumeRepair(replica: ShardReplica): void {
-    this.node.stateUsable(this.group, false);
+  #resumeRepair(replica: OpenReplica): void {
+    this.driver.stateUsable(this.group, false);
     const resume = async (): Promise<void> => {
       const group = this.#paxos;
       if (group === undefined || replica !== this.#replica) return;
@@ -659,13 +659,13 @@ export class ReplicaHost implements GroupListener {
   }
 
   /** The replica has received every commit. */
-  #caughtUp(replica: ShardReplica): void {
+  #caughtUp(replica: OpenReplica): void {
     const { acceptsLoss, changed } = this.#options;
     if (this.#isClosed || this.#failure.isActive) return;
     if (replica.doubts.ranges.length === 0) {
       this.#hasOldDoubts = false;
       this.#receiver.endContinued();
-      this.node.stateUsable(this.group, true);
+      this.driver.stateUsable(this.group, true);
     } else {
       const repair = new RangeRepair({
         ...this.#options,
@@ -675,7 +675,7 @@ export class ReplicaHost implements GroupListener {
         sources: this.#sources,
         acceptsLoss: acceptsLoss && this.#hasOldDoubts && this.#receiver.continued === null,
         surveyed: (mayLead) => {
-          if (!this.#failure.isActive) this.node.stateUsable(this.group, mayLead);
+          if (!this.#failure.isActive) this.driver.stateUsable(this.group, mayLead);
         },
         whileClosed: (work) => this.#whileClosed(replica, work),
         fetched: (to) => this.#receiver.continued?.fetched(to),
@@ -686,10 +686,10 @@ export class ReplicaHost implements GroupListener {
   }
 
   /** See RangeRepairDeps. */
-  #whileClosed(replica: ShardReplica, work: () => Promise<void>): void {
+  #whileClosed(replica: OpenReplica, work: () => Promise<void>): void {
     const change = async (): Promise<void> => {
       if (replica !== this.#replica || this.#isClosed || this.#failure.isActive) return;
-      this.node.stateUsable(this.group, false);
+      this.driver.stateUsable(this.group, false);
       this.#options.changed(this.group);
       await this.#closeReplica();
       await work().catch((error: unknown) => {
@@ -711,7 +711,7 @@ export class ReplicaHost implements GroupListener {
     this.#failure.snapshotsRemoved();
   }
 
-  async #reopen(logStart: number): Promise<ShardReplica> {
+  async #reopen(logStart: number): Promise<OpenReplica> {
     await this.#closeReplica();
     return this.#open(await this.#prepare(logStart));
   }
@@ -748,7 +748,7 @@ export class ReplicaHost implements GroupListener {
    * Applies the entries that were committed meanwhile, and serves again. Throws if the log lacks
    * some.
    */
-  async #serve(replica: ShardReplica): Promise<void> {
+  async #serve(replica: OpenReplica): Promise<void> {
     const group = this.#isClosed ? undefined : this.#paxos;
     const feed = group && new LogFeed(this.lagging, group, replica);
     try {
@@ -776,7 +776,7 @@ export class ReplicaHost implements GroupListener {
   }
 
   /** Runs outside `#changes`, so that a close or a copy need not wait for it. Never rejects. */
-  async #catchUp(replica: ShardReplica, feed: LogFeed): Promise<void> {
+  async #catchUp(replica: OpenReplica, feed: LogFeed): Promise<void> {
     const phase: RestorePhase = { kind: 'feeding' };
     this.#phase = phase;
     const isCurrent = () => this.#phase === phase && !this.#isClosed && !this.#failure.isActive;

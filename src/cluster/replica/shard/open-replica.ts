@@ -65,7 +65,7 @@ import { RangeDigests } from '../apply/range-digests.js';
 import { ReplicaSnapshots, type ReplicaSnapshotsDeps } from '../apply/replica-snapshots.js';
 import type { ReplicaState } from '../apply/replica-state.js';
 import { ShardLog } from '../apply/shard-log.js';
-import type { ReplicaNode } from '../driver/replica-node.js';
+import type { NodeDriver } from '../driver/node-driver.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
@@ -97,9 +97,9 @@ export interface HostedDeps
   readonly runs?: LeaderRuns | undefined;
 }
 
-export interface ShardReplicaDeps
+export interface OpenReplicaDeps
   extends HostedDeps,
-    Pick<ReplicaSnapshotsDeps, 'node' | 'found' | 'journalBase' | 'encodedSessions' | 'lagging'> {
+    Pick<ReplicaSnapshotsDeps, 'driver' | 'found' | 'journalBase' | 'encodedSessions' | 'lagging'> {
   readonly state: ReplicaState;
   /** See StateAuditDeps. */
   readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
@@ -108,14 +108,14 @@ export interface ShardReplicaDeps
   /** Called when the replica begins to serve. */
   readonly serves: () => void;
   /** Called when its state cannot be read or written any more. */
-  readonly stateFailed: (replica: ShardReplica, error: ThemisError) => void;
+  readonly stateFailed: (replica: OpenReplica, error: ThemisError) => void;
 }
 
 /**
  * Invariants: it serves only under the ballot at which it has restored its transactions and its
  * slots; its cache, expiry sweeper and repair run only while it leads, also during a handover.
  */
-export class ShardReplica implements StoreReplica {
+export class OpenReplica implements StoreReplica {
   readonly log: ShardLog;
   readonly store: Store;
   readonly snapshots: ReplicaSnapshots;
@@ -124,7 +124,7 @@ export class ShardReplica implements StoreReplica {
   readonly audit: StateAudit;
   readonly territory: ShardTerritory;
   readonly barriers: ReadBarriers;
-  readonly #deps: ShardReplicaDeps;
+  readonly #deps: OpenReplicaDeps;
   /** Used only while this replica serves: entries of other leaders bypass the pending index. */
   readonly #cache: ReadCache;
   readonly #memory: GroupMemory;
@@ -145,13 +145,13 @@ export class ShardReplica implements StoreReplica {
   /** The last ballot under which it has begun to serve. */
   #servedBallot = 0;
 
-  constructor(deps: ShardReplicaDeps) {
-    const { backend, node, group, metrics, state, opened, blockBytesMax } = deps;
+  constructor(deps: OpenReplicaDeps) {
+    const { backend, driver, group, metrics, state, opened, blockBytesMax } = deps;
     this.#deps = deps;
     this.#wholeFrom = wholeFrom(state.doubts);
     this.#prepared = this.#createPrepared();
     this.log = new ShardLog({
-      node,
+      driver,
       group,
       blockBytesMax,
       memory: state.ring,
@@ -164,7 +164,7 @@ export class ShardReplica implements StoreReplica {
     this.#cache.pause();
     this.log.ring.discard = backend.discard;
     const changes = new GroupChanges({
-      replica: () => node.runningReplica(group),
+      replica: () => driver.runningReplica(group),
       readJournalChanges: deps.readJournalChanges,
       clock: backend.clock,
     });
@@ -194,7 +194,7 @@ export class ShardReplica implements StoreReplica {
     });
     this.store = this.#createStore(changes);
     const { log, store } = this;
-    store.committer.locks.expectStalls = (graceMs) => node.expectStalls(graceMs);
+    store.committer.locks.expectStalls = (graceMs) => driver.expectStalls(graceMs);
     this.territory = new ShardTerritory({ ...deps, log, store, confirm: () => this.confirm() });
     this.barriers = new ReadBarriers(log, store, backend.timers);
   }
@@ -244,8 +244,8 @@ export class ShardReplica implements StoreReplica {
     return this.#deps.group;
   }
 
-  get node(): ReplicaNode {
-    return this.#deps.node;
+  get driver(): NodeDriver {
+    return this.#deps.driver;
   }
 
   get state(): ReplicaState {
@@ -298,7 +298,7 @@ export class ShardReplica implements StoreReplica {
   /** Whether it leads, and has applied the entries of earlier leaders. */
   get isServing(): boolean {
     const { ballot } = this.log;
-    return ballot !== 0 && ballot === this.#servedBallot && this.#deps.node.isRunning;
+    return ballot !== 0 && ballot === this.#servedBallot && this.#deps.driver.isRunning;
   }
 
   /** Whether the state can be read, also at a follower. */
@@ -321,11 +321,11 @@ export class ShardReplica implements StoreReplica {
    * Resolves when all writes acknowledged before the call are committed here. One round per tick.
    */
   confirm(): Promise<number> {
-    const { backend, node, group } = this.#deps;
+    const { backend, driver, group } = this.#deps;
     this.#confirming ??= new Promise((resolve, reject) => {
       backend.endOfTurn(() => {
         this.#confirming = null;
-        node.readIndex(group).then(resolve, reject);
+        driver.readIndex(group).then(resolve, reject);
       });
     });
     return this.#confirming;
@@ -395,11 +395,11 @@ export class ShardReplica implements StoreReplica {
   }
 
   committed(blocks: readonly EntryBlock[], index: number): void {
-    const { backend, node } = this.#deps;
+    const { backend, driver } = this.#deps;
     // A follower serves no calls, but those of its leader wait for its log.
     if (!this.isServing && this.#hasSlots) {
       const entries = index + 1 - (blocks[0]?.firstIndex ?? index);
-      backend.background.load.observe(node.fitness.lastWaitMs, entries);
+      backend.background.load.observe(driver.fitness.lastWaitMs, entries);
     }
     this.digests.committed(blocks, index);
   }
@@ -417,8 +417,8 @@ export class ShardReplica implements StoreReplica {
     const { repair } = this.#values.upkeep;
     repair?.checkInvariants();
     const isIdle = this.#cache.values.isPaused && repair === null;
-    const { node, group } = this.#deps;
-    const isLeader = node.runningReplica(group)?.role.kind === 'leader';
+    const { driver, group } = this.#deps;
+    const isLeader = driver.runningReplica(group)?.role.kind === 'leader';
     assert(isIdle || isLeader, 'only a leader caches and repairs values');
   }
 
@@ -458,7 +458,7 @@ export class ShardReplica implements StoreReplica {
         this.appliedIndex,
       );
     } else this.#hasStateFailed = true;
-    if (error.code === 'THEMIS_DISK_FULL') this.node.room?.disk.stateFull();
+    if (error.code === 'THEMIS_DISK_FULL') this.driver.room?.disk.stateFull();
     this.#deps.stateFailed(this, error);
   }
 
@@ -476,7 +476,7 @@ export class ShardReplica implements StoreReplica {
 
   /** The index of a session's first entry is its id. */
   async #openSession(): Promise<number> {
-    const { node, group, backend } = this.#deps;
+    const { driver, group, backend } = this.#deps;
     // Wait for the end of the tick: a replica accepts no proposal within a step of consensus.
     await new Promise<void>((resolve) => backend.endOfTurn(resolve));
     this.log.flush();
@@ -485,7 +485,7 @@ export class ShardReplica implements StoreReplica {
     // elections.
     this.log.checkDeletes();
     const draft = { payload: new Uint8Array(0), client: 0, clientSequence: 0 };
-    const index = node.propose(group, [{ ...draft, kind: entryKinds.sessionStart }]);
+    const index = driver.propose(group, [{ ...draft, kind: entryKinds.sessionStart }]);
     await this.store.committer.whenCommitted(index);
     return index;
   }
@@ -552,29 +552,29 @@ export class ShardReplica implements StoreReplica {
   }
 
   #leadsUnder(ballot: number): boolean {
-    const { node, group } = this.#deps;
-    const role = node.runningReplica(group)?.role;
+    const { driver, group } = this.#deps;
+    const role = driver.runningReplica(group)?.role;
     return role?.kind === 'leader' && role.ballot === ballot && !this.#isClosed;
   }
 
   #createPrepared(): PreparedWrites {
-    const { group, node, shortening } = this.#deps;
+    const { group, driver, shortening } = this.#deps;
     return new PreparedWrites({
       rules: shortening,
       entryAt: (index) => {
-        const [entry] = node.replica(group)?.blocksBetween(index, index)[0]?.entries() ?? [];
+        const [entry] = driver.replica(group)?.blocksBetween(index, index)[0]?.entries() ?? [];
         return entry?.payload;
       },
       readRecord: (key, index) => this.#readPrepared(key, index),
       read: () => {
-        if (this.isReadable && node.isRunning) this.log.copyBacklog();
+        if (this.isReadable && driver.isRunning) this.log.copyBacklog();
       },
     });
   }
 
   /** See PreparedWritesDeps.readRecord. It pauses after a failure, because the log asks again. */
   async #readPrepared(key: Uint8Array, index: number): Promise<Uint8Array | null> {
-    const { backend, group, node, state, lagging } = this.#deps;
+    const { backend, group, driver, state, lagging } = this.#deps;
     const fromLog = async (): Promise<Uint8Array | undefined> => {
       const [entry] = (await lagging.readFrom(index, null))?.block.entries() ?? [];
       return entry && recordIn(entry.payload, key);
@@ -591,7 +591,7 @@ export class ShardReplica implements StoreReplica {
         // `accept-loss` may have discarded the record before its commit was applied.
         const discarded = value === undefined ? await fromLog() : undefined;
         if (discarded !== undefined) return discarded;
-        if (this.isReadable) node.stateDiverged(group, index);
+        if (this.isReadable) driver.stateDiverged(group, index);
       }
     } catch (error) {
       if (this.isReadable) backend.events.workFailed(`A commit in shard ${group}`, error);

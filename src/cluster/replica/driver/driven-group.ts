@@ -1,4 +1,4 @@
-/** A replica in the node's driver: delivers its effects to its listener and to waiting callers. */
+/** One group in the node's driver: delivers its effects to its listener and to waiting callers. */
 
 import {
   type EntryBlock,
@@ -69,7 +69,7 @@ interface RequestWaiter<T> {
  * Invariants: committed entries are delivered once, in order, with a gap only after `skipTo`; each
  * request settles exactly once, and `fail` settles all of them.
  */
-export class HostedReplica {
+export class DrivenGroup {
   readonly group: number;
   readonly replica: PaxosGroup;
   readonly listener: GroupListener;
@@ -77,7 +77,7 @@ export class HostedReplica {
   readonly reads = new Map<number, RequestWaiter<number>>();
   readonly transfers: ((done: boolean) => void)[] = [];
   readonly changes: RequestWaiter<void>[] = [];
-  /** The last record that was appended to the journal since the replica was hosted, or 0. */
+  /** The last record that was appended to the journal since the group was added, or 0. */
   appendedSequence = 0;
   /** The last entry that the listener has in a snapshot, or has shed on a full disk. */
   #releasedIndex: number;
@@ -86,9 +86,9 @@ export class HostedReplica {
   /** The last record that a caller may wait for, until that record is durable. */
   #awaited: { readonly sequence: number; readonly durable: Deferred } | null;
 
-  /** `awaitedSequence` is null if the replica is hosted with durable records only. */
+  /** `awaitedSequence` is null if the group is added with durable records only. */
   constructor(
-    { group, replica, listener }: Pick<HostedReplica, 'group' | 'replica' | 'listener'>,
+    { group, replica, listener }: Pick<DrivenGroup, 'group' | 'replica' | 'listener'>,
     recovered: RecoveredGroup,
     awaitedSequence: number | null,
   ) {

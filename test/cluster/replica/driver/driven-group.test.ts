@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { HostedReplica } from '../../../../src/cluster/replica/driver/hosted-replica.js';
+import { DrivenGroup } from '../../../../src/cluster/replica/driver/driven-group.js';
 import { ThemisError as Failure, type ThemisError } from '../../../../src/runtime/base/index.js';
 import { notLeader } from '../../../../src/store/contract/index.js';
 
@@ -10,7 +10,7 @@ function world(isJournalled = false) {
   const told: string[] = [];
   const listener = { role: () => undefined, membership: () => undefined };
   const parts = { group: 1, replica: { leader: 3 }, listener };
-  const hosted = new HostedReplica(
+  const hosted = new DrivenGroup(
     parts as never,
     { baseIndex: 0 } as never,
     isJournalled ? null : 2,

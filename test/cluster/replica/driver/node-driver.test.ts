@@ -1,7 +1,7 @@
 /** Three nodes in memory: quorum syncs, full disks and rings, read indexes, and stopping. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Outbox } from '../../../../src/cluster/replica/driver/replica-node.js';
+import { Outbox } from '../../../../src/cluster/replica/driver/node-driver.js';
 import { decodePacket, type Envelope } from '../../../../src/protocols/consensus/index.js';
 import { KiB } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';

@@ -45,14 +45,14 @@ import type { Kernel } from '../../../runtime/kernel/index.js';
 import { type Log, spaceLevels } from '../../../storage/wal/index.js';
 import { firstRecord } from '../../../store/core/index.js';
 import type { DiskRoom } from './disk-room.js';
+import { DrivenGroup, diverged, type GroupListener, stopped } from './driven-group.js';
 import { Fitness, type FitnessBounds, fitnessBounds } from './fitness.js';
-import { diverged, type GroupListener, HostedReplica, stopped } from './hosted-replica.js';
 import { JournalQueue, type JournalQueueOptions } from './journal-queue.js';
 import { LeaderLosses } from './leader-losses.js';
 import { type SegmentLimits, watchPinnedSegments } from './pinned-segments.js';
 import { ProposalRounds } from './proposal-rounds.js';
 
-export interface ReplicaNodeOptions extends Omit<Runtime, 'keepAlive'>, SegmentLimits {
+export interface NodeDriverOptions extends Omit<Runtime, 'keepAlive'>, SegmentLimits {
   readonly self: MemberName;
   readonly clusterId: Uint8Array;
   /** Higher at every start of this node. */
@@ -89,10 +89,10 @@ interface HostedGroup {
   readonly records?: readonly JournalRecord[];
 }
 
-export class ReplicaNode {
+export class NodeDriver {
   /** The node has stopped because a leader lacks entries that are committed here. */
   hasDiverged = false;
-  readonly #options: ReplicaNodeOptions;
+  readonly #options: NodeDriverOptions;
   readonly #node: PaxosNode<PaxosGroup>;
   readonly #journal: JournalQueue;
   readonly #outbox: Outbox;
@@ -100,7 +100,7 @@ export class ReplicaNode {
   readonly fitness: Fitness;
   readonly losses = new LeaderLosses();
   readonly rounds: ProposalRounds;
-  readonly #hosted = new Map<number, HostedReplica>();
+  readonly #groups = new Map<number, DrivenGroup>();
   /**
    * Durable records by group. Kept here because a replacement replica assumes that its first
    * records are durable already.
@@ -119,7 +119,7 @@ export class ReplicaNode {
   /** Packets that were damaged, or of another cluster or version. */
   rejectedPackets = 0;
 
-  constructor(options: ReplicaNodeOptions) {
+  constructor(options: NodeDriverOptions) {
     this.#options = options;
     const { self, boot, connectivity: timing, observer, log, kernel, ballotCeiling } = options;
     const { leadsLast } = options;
@@ -152,7 +152,7 @@ export class ReplicaNode {
     };
     transport.disconnected = (node) => this.#step({ type: 'disconnected', node });
     this.#pinnedCheck = watchPinnedSegments(options, {
-      hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
+      driven: (group) => (this.isRunning ? this.#groups.get(group) : undefined),
       rebase: (group, bytesMax) => this.rebase(group, bytesMax),
     });
   }
@@ -219,7 +219,7 @@ export class ReplicaNode {
     return this.isRunning ? this.replica(group) : undefined;
   }
 
-  /** Number of durable records in a group's journal; undefined until the group is hosted. */
+  /** Number of durable records in a group's journal; undefined until the group is added. */
   durableRecords(group: number): number | undefined {
     return this.#durableRecords.get(group);
   }
@@ -229,7 +229,7 @@ export class ReplicaNode {
     assert(this.isRunning, 'a node that runs hosts groups');
     const { self, random, kernel, timing, keptBytesMax, blockBytesMax } = this.#options;
     this.#node.removeGroup(group);
-    this.#hosted.get(group)?.fail(stopped());
+    this.#groups.get(group)?.fail(stopped());
     if (!this.#durableRecords.has(group)) this.#durableRecords.set(group, recovered.sequence);
     const first = recovered.sequence === 0 ? [firstRecord(recovered), ...records] : records;
     let { sequence } = recovered;
@@ -251,26 +251,26 @@ export class ReplicaNode {
         }),
     );
     const awaited = first.length === 0 ? null : sequence;
-    const hosted = new HostedReplica({ group, replica, listener }, recovered, awaited);
-    this.#hosted.set(group, hosted);
+    const driven = new DrivenGroup({ group, replica, listener }, recovered, awaited);
+    this.#groups.set(group, driven);
     this.#stepGroup(group, { type: 'tick' });
   }
 
   /** Resolves when the first records of the group's journal are durable. */
   whenJournalled(group: number): Promise<void> {
-    return this.#hostedOf(group).whenJournalled();
+    return this.#drivenGroup(group).whenJournalled();
   }
 
   /** Resolves when the group's whole journal is durable. */
   whenSynced(group: number): Promise<void> {
-    return this.#hostedOf(group).whenSynced(this.#durableRecords.get(group) ?? 0);
+    return this.#drivenGroup(group).whenSynced(this.#durableRecords.get(group) ?? 0);
   }
 
   /**
    * Proposes drafts in order; returns the index of the first. The caller has checked `canPropose`.
    */
   propose(group: number, drafts: readonly EntryDraft[]): number {
-    const { replica } = this.#hostedOf(group);
+    const { replica } = this.#drivenGroup(group);
     const first = replica.nextIndex;
     this.#stepGroup(group, { type: 'propose', drafts });
     return first;
@@ -286,11 +286,11 @@ export class ReplicaNode {
    * replica can confirm its leadership.
    */
   readIndex(group: number): Promise<number> {
-    const hosted = this.#hosted.get(group);
-    if (hosted === undefined || !this.isRunning) return Promise.reject(stopped());
+    const driven = this.#groups.get(group);
+    if (driven === undefined || !this.isRunning) return Promise.reject(stopped());
     const id = ++this.#readIds;
     return new Promise((resolve, reject) => {
-      hosted.reads.set(id, { resolve, reject });
+      driven.reads.set(id, { resolve, reject });
       this.#stepGroup(group, { type: 'read', id });
     });
   }
@@ -318,9 +318,9 @@ export class ReplicaNode {
   async transfer(group: number, to: number): Promise<boolean> {
     // A leader accepts no proposal during a transfer.
     while (!this.rounds.isEmpty) await this.rounds.next();
-    const hosted = this.#hostedOf(group);
+    const driven = this.#drivenGroup(group);
     return new Promise((resolve) => {
-      hosted.transfers.push(resolve);
+      driven.transfers.push(resolve);
       this.#stepGroup(group, { type: 'transfer', to });
     });
   }
@@ -329,9 +329,9 @@ export class ReplicaNode {
   async changeMembership(group: number, change: MembershipChange): Promise<void> {
     // The change takes the next index, which a waiting command may have been encoded for.
     while (!this.rounds.isEmpty) await this.rounds.next();
-    const hosted = this.#hostedOf(group);
+    const driven = this.#drivenGroup(group);
     return new Promise((resolve, reject) => {
-      hosted.changes.push({ resolve, reject });
+      driven.changes.push({ resolve, reject });
       this.#stepGroup(group, { type: 'changeMembership', change });
     });
   }
@@ -339,24 +339,24 @@ export class ReplicaNode {
   /** The state, or its snapshot, is durable: the log may be truncated. */
   compact(group: number, snapshot: EntryName, sessions: Uint8Array): void {
     const { index, ballot: entryBallot, chain } = snapshot;
-    this.#hosted.get(group)?.released(index);
+    this.#groups.get(group)?.released(index);
     this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions });
   }
 
   /** Rewrites a journal at the log's end. False if it is too long, and needs a snapshot first. */
   rebase(group: number, bytesMax?: number): boolean {
-    const hosted = this.#hostedOf(group);
-    const { appendedSequence } = hosted;
+    const driven = this.#drivenGroup(group);
+    const { appendedSequence } = driven;
     this.#stepGroup(group, { type: 'rebase', bytesMax });
-    return hosted.appendedSequence !== appendedSequence;
+    return driven.appendedSequence !== appendedSequence;
   }
 
   snapshotInstalled(
     group: number,
     event: Extract<GroupEvent, { type: 'snapshotInstalled' }>,
   ): void {
-    const hosted = this.#hostedOf(group);
-    hosted.skipTo(event.index);
+    const driven = this.#drivenGroup(group);
+    driven.skipTo(event.index);
     this.#stepGroup(group, event);
   }
 
@@ -371,7 +371,7 @@ export class ReplicaNode {
 
   /** A comparison has found this replica's state wrong. If that recurs, the node fails. */
   stateDiverged(group: number, index: number): void {
-    const { listener } = this.#hostedOf(group);
+    const { listener } = this.#drivenGroup(group);
     try {
       listener.stateDiverged(index);
     } catch (error) {
@@ -381,7 +381,7 @@ export class ReplicaNode {
 
   /** Sends a message outside the protocol's steps: about a snapshot, or a range of a state. */
   send(to: number, message: GroupMessage): void {
-    const { replica } = this.#hostedOf(message.group);
+    const { replica } = this.#drivenGroup(message.group);
     const toIncarnation = this.#node.incarnationOf(to, replica);
     this.#outbox.add(to, [{ from: this.#options.self, to, toIncarnation, message }]);
   }
@@ -391,10 +391,10 @@ export class ReplicaNode {
     this.#end(stopped());
   }
 
-  #hostedOf(group: number): HostedReplica {
-    const hosted = this.#hosted.get(group);
-    if (hosted === undefined || !this.isRunning) throw stopped();
-    return hosted;
+  #drivenGroup(group: number): DrivenGroup {
+    const driven = this.#groups.get(group);
+    if (driven === undefined || !this.isRunning) throw stopped();
+    return driven;
   }
 
   #stepGroup(group: number, event: GroupEvent): void {
@@ -437,19 +437,19 @@ export class ReplicaNode {
 
   #perform(effect: NodeEffect): void {
     if (effect.type === 'send') this.#outbox.add(effect.to, effect.envelopes);
-    else this.#performOf(this.#hostedOf(effect.group), effect.effect);
+    else this.#performOf(this.#drivenGroup(effect.group), effect.effect);
   }
 
-  #performOf(hosted: HostedReplica, effect: NodeGroupEffect): void {
-    const { group } = hosted;
+  #performOf(driven: DrivenGroup, effect: NodeGroupEffect): void {
+    const { group } = driven;
     switch (effect.type) {
       case 'append':
-        hosted.appendedSequence = effect.sequence;
+        driven.appendedSequence = effect.sequence;
         this.#append(group, effect.sequence, effect.record);
-        if (effect.record.type === 'accept') this.#pollAtAnswer(hosted);
+        if (effect.record.type === 'accept') this.#pollAtAnswer(driven);
         break;
       case 'truncateJournal':
-        assert(hosted.continuesSnapshot, 'the log continues the snapshot that a replica keeps');
+        assert(driven.continuesSnapshot, 'the log continues the snapshot that a replica keeps');
         this.#truncate(group, effect.sequence);
         break;
       case 'diverged':
@@ -457,23 +457,23 @@ export class ReplicaNode {
         this.#fail(diverged(group, effect.why));
         break;
       case 'readEntries':
-        void this.#readEntries(hosted, effect.to, effect.first);
+        void this.#readEntries(driven, effect.to, effect.first);
         break;
       case 'role':
-        this.#noteRole(hosted, effect.role);
-        hosted.deliver(effect);
+        this.#noteRole(driven, effect.role);
+        driven.deliver(effect);
         break;
       default:
-        hosted.deliver(effect);
+        driven.deliver(effect);
     }
   }
 
-  async #readEntries({ group, listener }: HostedReplica, to: number, first: number): Promise<void> {
+  async #readEntries({ group, listener }: DrivenGroup, to: number, first: number): Promise<void> {
     const block = (await listener.readEntries?.(to, first)) ?? null;
     this.#stepGroup(group, { type: 'entriesRead', to, first, block });
   }
 
-  #noteRole({ group, replica }: HostedReplica, role: GroupRole): void {
+  #noteRole({ group, replica }: DrivenGroup, role: GroupRole): void {
     const nowMs = this.#options.clock.monotonicMs();
     const trouble = this.fitness.trouble(nowMs, nowMs - (this.#timer?.atMs ?? nowMs));
     this.losses.changed({ group, role, loss: replica.loss }, trouble, nowMs);
@@ -488,7 +488,7 @@ export class ReplicaNode {
    * A leader commits nothing before a follower answers, so it polls its log then, or at its next
    * timer. That delay counts as a wait for the log, so after a long wait the log reports at once.
    */
-  #pollAtAnswer({ replica }: HostedReplica): void {
+  #pollAtAnswer({ replica }: DrivenGroup): void {
     if (!replica.canPropose || this.#journal.isWaiting) return;
     const isQuick = this.fitness.lastWaitMs < limits.polledWaitMsMax;
     if (isQuick && quorumOf(replica.membership) > 1) this.#options.log.reportAfterPoll();
@@ -510,9 +510,9 @@ export class ReplicaNode {
     if (!this.isRunning) return;
     this.#journal.flush();
     this.fitness.durable(clock.monotonicMs(), log.inFlight > 0 || this.#journal.isWaiting);
-    const hosted = this.#hosted.get(group);
-    if (hosted === undefined) return;
-    hosted.journalled(sequence);
+    const driven = this.#groups.get(group);
+    if (driven === undefined) return;
+    driven.journalled(sequence);
     this.#stepGroup(group, { type: 'durable', sequence });
   }
 
@@ -563,7 +563,7 @@ export class ReplicaNode {
   /** Drops entries for which there is no room; the leader sends them again. */
   #hasRoomFor({ message }: Envelope): boolean {
     if (message.type !== 'accept' || message.block === null) return true;
-    const listener = this.#hosted.get(message.group)?.listener;
+    const listener = this.#groups.get(message.group)?.listener;
     const isBusy = listener?.isBusy === true;
     if (isBusy) listener.entriesDropped?.();
     return !isBusy && !this.#journal.isOverloaded && this.room?.declines(message.group) !== true;
@@ -608,7 +608,7 @@ export class ReplicaNode {
       ? error
       : new ThemisError('THEMIS_LOG_FAILED', `The node failed (${messageOf(error)}).`, error);
     this.#end(failure);
-    for (const { listener } of this.#hosted.values()) listener.failed(failure);
+    for (const { listener } of this.#groups.values()) listener.failed(failure);
     this.#options.failed?.(failure);
   }
 
@@ -622,7 +622,7 @@ export class ReplicaNode {
     this.#journal.end();
     this.#outbox.close();
     this.rounds.close();
-    for (const hosted of this.#hosted.values()) hosted.fail(why);
+    for (const driven of this.#groups.values()) driven.fail(why);
   }
 }
 
@@ -633,7 +633,7 @@ function bringsLongWrite(message: Envelope['message']): boolean {
 }
 
 interface OutboxOptions
-  extends Pick<ReplicaNodeOptions, 'transport' | 'clusterId' | 'kernel' | 'hasShortCommand'> {
+  extends Pick<NodeDriverOptions, 'transport' | 'clusterId' | 'kernel' | 'hasShortCommand'> {
   /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
 }

@@ -3,8 +3,8 @@ import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { isDamage } from '../../../../src/cluster/replica/supervisor/open-errors.js';
-import type { ReplicaHost } from '../../../../src/cluster/replica/supervisor/replica-host.js';
+import { isDamage } from '../../../../src/cluster/replica/host/open-errors.js';
+import type { ShardHost } from '../../../../src/cluster/replica/host/shard-host.js';
 import type { SnapshotProgress } from '../../../../src/protocols/consensus/index.js';
 import { KiB, MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
@@ -19,7 +19,7 @@ test.after(release);
 /** Followers hear of a commit a moment after the writer. */
 async function whenAllKnow(store: ClusterStore, group: number): Promise<void> {
   const { committedIndex } = (await store.cluster.whenServed(group)).log;
-  const lags = (host: ReplicaHost) => host.node.replica(group)?.commitIndex !== committedIndex;
+  const lags = (host: ShardHost) => host.driver.replica(group)?.commitIndex !== committedIndex;
   while (store.cluster.hostsOf(group).some(lags)) {
     await setImmediate();
   }
@@ -28,8 +28,8 @@ async function whenAllKnow(store: ClusterStore, group: number): Promise<void> {
 test('a new leader whose first read fails reports that, and tries again', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions());
   await store.put(bytes('key'), bytes('before'));
-  const next = ((store.cluster.leaderOf(1)?.node.self.node ?? 0) % 3) + 1;
-  const host = store.cluster.hostsOf(1).find(({ node }) => node.self.node === next);
+  const next = ((store.cluster.leaderOf(1)?.driver.self.node ?? 0) % 3) + 1;
+  const host = store.cluster.hostsOf(1).find(({ driver }) => driver.self.node === next);
   const { territory } = must(host?.replica, 'it runs');
   territory.load = async () => {
     Reflect.deleteProperty(territory, 'load');
@@ -37,7 +37,7 @@ test('a new leader whose first read fails reports that, and tries again', async 
   };
   await transferLeader(store.cluster, 1, next);
   await store.put(bytes('key'), bytes('after'));
-  assert.is(store.cluster.leaderOf(1)?.node.self.node, next);
+  assert.is(store.cluster.leaderOf(1)?.driver.self.node, next);
   const failed = (await store.events({})).filter(({ event }) => event === 'work failed');
   assert.match(failed[0]?.message ?? '', /leader of shard 1 failed.* No descriptor is free/);
   await store.close();
@@ -54,7 +54,7 @@ test('a snapshot shortens the logs of its group, and a restart goes on from it',
   await store.close();
   store = await openOnDisk(disk, clusterOptions());
   for (const host of store.cluster.hostsOf(1)) {
-    const replica = host.node.replica(1);
+    const replica = host.driver.replica(1);
     assert.ok((replica?.firstIndex ?? 0) > 100, `${replica?.firstIndex}`);
   }
   const values = await store.getMany([...keys, 'after'].map(bytes));
@@ -71,13 +71,13 @@ test('a failed state declines a snapshot that its log does not continue', async 
   await store.close();
   store = await openOnDisk(disk, clusterOptions());
   const host = must(store.cluster.hostsOf(1)[0], 'node 1 has a host');
-  const { firstIndex } = must(host.node.replica(1), 'it runs');
+  const { firstIndex } = must(host.driver.replica(1), 'it runs');
   host.stateDiverged(firstIndex);
   const areDeclined: unknown[] = [];
   const send = (_: number, { installed }: Partial<SnapshotProgress>) => {
     if (installed !== undefined) areDeclined.push(installed);
   };
-  Object.assign(host.node, { send });
+  Object.assign(host.driver, { send });
   const part = { ballot: 1, entryBallot: 1, chain: 0, offset: 0, totalBytes: 9, checksum: 0 };
   for (const index of [firstIndex - 2, firstIndex - 1]) {
     host.snapshotPart({ node: 2, incarnation: 1 }, {
@@ -87,7 +87,7 @@ test('a failed state declines a snapshot that its log does not continue', async 
     } as never);
   }
   while (areDeclined.length < 2) await setImmediate();
-  Reflect.deleteProperty(host.node, 'send');
+  Reflect.deleteProperty(host.driver, 'send');
   // Otherwise the leader would offer the first one without end, and never a later one.
   assert.equal(areDeclined, [true, false]);
   await store.close();
@@ -95,15 +95,15 @@ test('a failed state declines a snapshot that its log does not continue', async 
 
 test('a snapshot of more than its log knows to be committed shortens nothing yet', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ snapshotLogBytes: 1 * MiB }));
-  for (const { node } of store.cluster.hostsOf(1)) {
-    Object.assign(node.replica(1) ?? {}, { trim: () => undefined });
+  for (const { driver } of store.cluster.hostsOf(1)) {
+    Object.assign(driver.replica(1) ?? {}, { trim: () => undefined });
   }
   // More than stays in memory for members that lag.
   const value = Buffer.alloc(16 * KiB);
   await Promise.all(Array.from({ length: 50 }, (_, i) => store.put(bytes(`k${i}`), value)));
   await whenAllKnow(store, 1);
   const [host] = store.cluster.hostsOf(1);
-  const group = host?.node.replica(1);
+  const group = host?.driver.replica(1);
   if (host === undefined || group === undefined) throw new Error('node 1 has a host');
   const { firstIndex } = group;
   // As after a crash that cost the log its newest word about commits.
@@ -113,10 +113,10 @@ test('a snapshot of more than its log knows to be committed shortens nothing yet
       return typeof value === 'function' ? value.bind(target) : value;
     },
   });
-  Object.assign(host.node, { replica: () => behind });
+  Object.assign(host.driver, { replica: () => behind });
   await host.replica?.checkpoint.take();
   assert.is(group.firstIndex, firstIndex);
-  Reflect.deleteProperty(host.node, 'replica');
+  Reflect.deleteProperty(host.driver, 'replica');
   await host.replica?.checkpoint.take();
   assert.ok(group.firstIndex > firstIndex);
   await store.close();
