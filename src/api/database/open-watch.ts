@@ -52,6 +52,7 @@ interface WatchRange<K> extends KeyBounds<K>, SignalOptions {
 export type WithoutValues<Options> = Omit<Options, 'values'> & { readonly values: false };
 
 export interface WatchOptions<K = string> extends WatchRange<K> {
+  /** False delivers only keys. Default: true. */
   readonly values?: true;
   readonly sublevel?: undefined;
 }

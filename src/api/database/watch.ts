@@ -29,7 +29,7 @@ export type PutDecoder<V> = (stored: Buffer) => { readonly value: V; readonly mi
 
 /** Watched changes of one write, batch or transaction. */
 export interface Commit<K = string, V = string> {
-  /** Index in its shard's log. As `since`, it resumes a watch of one shard after this commit. */
+  /** The version of its writes. As `since`, it resumes a watch of one shard after this commit. */
   readonly version: number;
   /** As `since`, it resumes a watch of this store after this commit. */
   readonly position: string;

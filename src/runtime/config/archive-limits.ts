@@ -64,8 +64,9 @@ export const archiveTailBytes = 48 * MiB;
 export const archiveShardsAtOnce = 32;
 /** Cuts that wait for the archive; beyond that some are dropped. */
 export const archiveCutsMax = 4_096;
-/** Bytes of transactions in doubt that those cuts hold: before any is dropped, and at most. */
+/** Bytes of transactions in doubt that waiting cuts hold before any cut is dropped. */
 export const archiveCutBytes = 16 * MiB;
+/** Most bytes of transactions in doubt that waiting cuts hold. */
 export const archiveCutBytesMax = shareOfMemory(1 / 16, { least: 32 * MiB, most: 512 * MiB });
 /** Waiting cuts that keep their snapshots, in a store with large values. */
 export const archiveSnapshotsMax = 16;

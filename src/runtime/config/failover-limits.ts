@@ -16,9 +16,9 @@ export const stallWrites = 16;
 export const slowLogStallMsMax = 20_000;
 /** The unit in which the calls to a disk, other than the log's writes, are timed. */
 export const diskTickMs = 250;
-/** Such a call is slow beyond this duration. It includes the wait for a thread. */
+/** A call to a disk is slow beyond this duration. It includes the wait for a thread. */
 export const slowCallMs = 500;
-/** Such a call hangs from this duration on. */
+/** A call to a disk hangs from this duration on. */
 export const hungCallMs = 5_000;
 /** How long a fence waits for the answers of other nodes, before and after it is stored. */
 export const fenceAnswersMs = 1_000;

@@ -97,8 +97,9 @@ export const keyWeightBytes = 256;
 export const commitWaveBytes = 4 * MiB;
 /** Longest wait of a wave for the one before it. */
 export const commitWaveMsMax = 2_000;
-/** Shards wait for such a commit as long as it takes at this rate, up to the bound. */
+/** Shards wait for a long commit as long as it takes at this rate. */
 export const commitBytesPerSecondMin = 4 * MiB;
+/** Longest extra time that shards wait for a long commit. */
 export const commitGraceMsMax = 120_000;
 /** Default of `maxStalenessMs` for reads at the nearest replica. */
 export const staleReadMs = 1_000;
