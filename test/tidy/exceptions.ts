@@ -68,11 +68,6 @@ export const exceptions: readonly Exception[] = [
   },
   {
     rule: 'message',
-    subject: 'src/network/rpc/client/grpc-connection.ts',
-    reason: 'grpc-js marks a refused stream only by one fixed text, which is compared whole',
-  },
-  {
-    rule: 'message',
     subject: 'src/runtime/io/objects/object-bucket.ts',
     reason: "wording only: the advice that is added to a server's own words",
   },

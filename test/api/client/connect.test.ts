@@ -2,8 +2,7 @@
 // real-time: clients reach nodes over sockets, and commands are processes
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer, type ServerHttp2Session } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -13,6 +12,7 @@ import { openClientStore, thisMachine } from '../../../src/api/client/open-clien
 import type { Themis } from '../../../src/api/database/index.js';
 import { startNode } from '../../../src/api/server/index.js';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
+import { greeting } from '../../../src/network/rpc/bare/records.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
@@ -210,8 +210,14 @@ test('what cannot be connected to is named', async () => {
 test('a client waits for nodes that found their cluster, however impatient it is', async () => {
   // A node without a cluster takes calls and does not answer them.
   const node = createServer().listen(0, '127.0.0.1');
-  const sessions: ServerHttp2Session[] = [];
-  node.on('session', (session) => sessions.push(session));
+  const sockets: Socket[] = [];
+  node.on('connection', (socket) => {
+    sockets.push(socket);
+    socket
+      .on('error', () => undefined)
+      .resume()
+      .write(greeting);
+  });
   await once(node, 'listening');
   const { port } = node.address() as AddressInfo;
   const [clock, timers] = [nodeClock(), nodeTimers()];
@@ -231,7 +237,7 @@ test('a client waits for nodes that found their cluster, however impatient it is
     assert.is(await failure.then(() => 'connected', codeOf), 'THEMIS_UNAVAILABLE');
     assert.ok(hurried.clock.monotonicMs() - startMs >= limits.clientOpenMs);
   } finally {
-    for (const session of sessions) session.destroy();
+    for (const socket of sockets) socket.destroy();
     node.close();
   }
 });

@@ -8,8 +8,8 @@ import {
   constants,
   type Settings,
 } from 'node:http2';
-import { connect as connectTcp } from 'node:net';
 import { mock } from 'node:test';
+import { connect as connectTls } from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
@@ -20,7 +20,7 @@ import {
   sharedResources,
 } from '../../../src/network/resilience/shared-resources.js';
 import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
-import { dial, encrypt } from '../../../src/network/rpc/client/dial.js';
+import { dial } from '../../../src/network/rpc/client/dial.js';
 import { ClientTls } from '../../../src/network/rpc/credentials.js';
 import { LeaseServiceDefinition as leases } from '../../../src/network/rpc/generated/themis/v1/lease.js';
 import {
@@ -142,7 +142,7 @@ class Client {
   #connectHttp2(settings: Settings): ClientHttp2Session {
     const url = new URL(`https://${this.#address}`);
     const socket = new ClientTls(this.#certificates).connect(this.#address, (tls) =>
-      encrypt(connectTcp(Number(url.port), url.hostname), this.#address, tls),
+      connectTls({ host: url.hostname, port: Number(url.port), ...tls, ALPNProtocols: ['h2'] }),
     );
     const session = connectHttp2(url, { createConnection: () => socket, settings });
     this.#ends.push(() => session.destroy());

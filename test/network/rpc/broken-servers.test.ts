@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { greeting, recordKinds, statusBody } from '../../../src/network/rpc/bare/records.js';
-import { BareClientConnection } from '../../../src/network/rpc/client/bare-connection.js';
+import { ClientConnection } from '../../../src/network/rpc/client/client-connection.js';
 import { statusOf } from '../../../src/network/rpc/error-status.js';
 import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
 import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.js';
@@ -63,7 +63,7 @@ test('the bytes of a server decide how a call ends', async () => {
   }
 });
 
-test('nothing is sent to a server that is absent, or speaks neither carrier', async () => {
+test('nothing is sent to a server that is absent, or speaks another protocol', async () => {
   const { channel, close } = await serve((socket) => {
     socket.resume().end('HTTP/1.1 400 Bad Request\r\n\r\n');
   }, nodeTimers());
@@ -104,7 +104,7 @@ test('a connection without a call seldom asks for a sign of life, and ends witho
   const socket = Object.assign(new Socket(), { write: () => ++seen.beats > 0 });
   const owner = { free: () => undefined, closed: () => Object.assign(seen, { isClosed: true }) };
   const timers = { ...memoryTimers(clock), defer: (task: () => void) => task() };
-  const connection = new BareClientConnection(socket, 'a:1', timers, owner);
+  const connection = new ClientConnection(socket, 'a:1', timers, owner);
   clock.advance(limits.rpcIdleBeatMs);
   connection.push(record(beat));
   clock.advance(limits.rpcIdleBeatMs);

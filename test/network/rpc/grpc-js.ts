@@ -1,19 +1,12 @@
-/** A server and a client of grpc-js for the service `Sharding`, to call and to be called by ours. */
+/** A client of grpc-js for the service `Sharding`. */
 import {
   type ChannelCredentials,
   Client,
-  Metadata,
   type MethodDefinition,
-  Server,
-  type ServerCredentials,
-  type ServerDuplexStream,
-  type ServerUnaryCall,
-  type ServerWritableStream,
   type ServiceError,
-  type sendUnaryData,
 } from '@grpc/grpc-js';
 import { decodeBytesMessage, encodeBytesMessage } from '../../../src/network/rpc/bytes-message.js';
-import { errorOf, statusOf } from '../../../src/network/rpc/error-status.js';
+import { errorOf } from '../../../src/network/rpc/error-status.js';
 import {
   GetRequest,
   GetResponse,
@@ -43,68 +36,6 @@ const get = definition('Get', false, false);
 const scan = definition('Scan', false, true);
 const session = definition('Session', true, true);
 const options = { 'grpc.max_receive_message_length': -1 };
-
-export interface GrpcJsHandlers {
-  get(key: string, cancelled: Promise<void>): Promise<Buffer>;
-  readonly scanned: readonly Buffer[];
-}
-
-export interface GrpcJsServer {
-  readonly address: string;
-  /** Takes no more calls, and resolves when those under way have ended. */
-  drain(): Promise<void>;
-  stop(): void;
-}
-
-/** Sessions are echoed. */
-export async function serveGrpcJs(
-  credentials: ServerCredentials,
-  handlers: GrpcJsHandlers,
-): Promise<GrpcJsServer> {
-  const server = new Server(options);
-  server.addService(
-    { get, scan, session },
-    {
-      get: (call: ServerUnaryCall<Buffer, Buffer>, done: sendUnaryData<Buffer>) => {
-        const cancelled = new Promise<void>((resolve) => call.on('cancelled', resolve));
-        handlers.get(GetRequest.decode(call.request).key.toString(), cancelled).then(
-          (value) => done(null, Buffer.from(GetResponse.encode({ value }).finish())),
-          (error: unknown) => {
-            const { code, message, details } = statusOf(error);
-            const metadata = new Metadata();
-            metadata.set('grpc-status-details-bin', Buffer.from(must(details, 'details')));
-            done({ code, details: message, metadata });
-          },
-        );
-      },
-      scan: (call: ServerWritableStream<Buffer, Buffer>) => {
-        for (const value of handlers.scanned) {
-          const answer = { entries: [{ key: Buffer.from('a'), value }] };
-          call.write(Buffer.from(ScanResponse.encode(answer).finish()));
-        }
-        call.end();
-      },
-      session: (call: ServerDuplexStream<Buffer, Buffer>) => {
-        call.on('data', (message: Buffer) => {
-          if (!call.write(message)) call.pause();
-        });
-        call.on('drain', () => call.resume());
-        call.on('end', () => call.end());
-      },
-    },
-  );
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', credentials, (error, bound) => {
-      if (error === null) resolve(bound);
-      else reject(error);
-    });
-  });
-  return {
-    address: `127.0.0.1:${port}`,
-    drain: () => new Promise((resolve) => server.tryShutdown(() => resolve())),
-    stop: () => server.forceShutdown(),
-  };
-}
 
 export class GrpcJsClient {
   readonly #client: Client;

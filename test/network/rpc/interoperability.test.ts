@@ -1,14 +1,15 @@
-/** Our client against the server of grpc-js, and its client against our server. */
-import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
+/** Our client and that of grpc-js against our server. */
+import { promisify } from 'node:util';
+import { ChannelCredentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
 import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.js';
-import { codeOf, isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, isThemisError, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { type FramePort, nodeTimers } from '../../../src/runtime/io/index.js';
 import { authority, client, issueFor, node, TestFolder } from '../security/certificates.js';
-import { GrpcJsClient, serveGrpcJs } from './grpc-js.js';
-import { echoes, startFixture } from './rpc-fixture.js';
+import { GrpcJsClient } from './grpc-js.js';
+import { checkHealth, startFixture } from './rpc-fixture.js';
 
 const service = ShardingServiceDefinition;
 const { methods } = service;
@@ -30,7 +31,7 @@ async function answerTo(key: string, cancelled: Promise<void>): Promise<Buffer> 
   return key === 'long' ? long : Buffer.from(key);
 }
 
-/** What both directions have in common. */
+/** What both clients have in common. */
 interface Calls {
   get(key: string, timeoutMs: number): Promise<Buffer | undefined>;
   scan(): Promise<Buffer[]>;
@@ -89,43 +90,28 @@ function echoOver(port: FramePort, frames: readonly Buffer[]): Promise<Buffer[]>
 
 const isEncrypted = [false, true] as const;
 
-test('our client calls a server of grpc-js', async () => {
+test('our client says why it cannot use a server that offers only HTTP/2', async () => {
   for (const encrypted of isEncrypted) {
     const { certificate, key } = issueFor(node(1));
     const pair = { cert_chain: Buffer.from(certificate), private_key: Buffer.from(key) };
     const credentials = encrypted
       ? ServerCredentials.createSsl(Buffer.from(authority.certificate), [pair], true)
       : ServerCredentials.createInsecure();
-    const cancelled: Promise<void>[] = [];
-    const server = await serveGrpcJs(credentials, {
-      scanned,
-      get: (name, end) => {
-        if (name === 'never') cancelled.push(end);
-        return answerTo(name, end);
-      },
-    });
+    const server = new Server();
+    const port = await promisify(server.bindAsync).call(server, '127.0.0.1:0', credentials);
     const certificates = encrypted ? await new TestFolder('client', issueFor(web)).open() : null;
-    const rpc = new RpcClient({ certificates, timers: nodeTimers() });
-    const channel = rpc.channel(server.address);
-    const calls = ours(channel);
-    await checkCalls(calls);
-    assert.is(cancelled.length, 1);
-    await Promise.all(cancelled);
-    // The server lets a call go on that it has begun, and takes no other.
-    const session = channel.openSession();
-    const echo = echoes(session);
-    assert.is(await echo('a'), 'a');
-    const drained = server.drain();
-    while ((await calls.get('short', timeoutMs).catch(codeOf)) !== 'THEMIS_UNAVAILABLE');
-    assert.is(await echo('b'), 'b');
-    session.end();
-    await drained;
-    channel.close();
-    server.stop();
+    const channel = new RpcClient({ certificates, timers: nodeTimers() }).channel(
+      `127.0.0.1:${port}`,
+    );
+    const error = await checkHealth(channel, timeoutMs).catch((error: unknown) => error);
+    server.forceShutdown();
+    assert.ok(isThemisError(error, 'THEMIS_UNAVAILABLE'));
+    assert.is(error.hints.wasSent, false);
+    assert.match(messageOf(error), 'a proxy that passes TCP on unchanged');
   }
 });
 
-test('a client of grpc-js calls our server', async () => {
+test('both clients call our server', async () => {
   for (const encrypted of isEncrypted) {
     const { certificate, key } = issueFor(web);
     const [ca, own, secret] = [authority.certificate, certificate, key].map((text) =>
@@ -135,7 +121,7 @@ test('a client of grpc-js calls our server', async () => {
       ? ChannelCredentials.createSsl(ca, secret, own)
       : ChannelCredentials.createInsecure();
     const named = issueFor(node(1), { hosts: ['localhost'] });
-    let aborted: Promise<void> | null = null;
+    const aborted: Promise<void>[] = [];
     const { server, close } = await startFixture({
       certificates: encrypted ? await new TestFolder('node', named).open() : null,
       handlers: {
@@ -143,7 +129,7 @@ test('a client of grpc-js calls our server', async () => {
           const end = new Promise<void>((resolve) => {
             signal.addEventListener('abort', () => resolve());
           });
-          if (key.toString() === 'never') aborted = end;
+          if (key.toString() === 'never') aborted.push(end);
           return { value: await answerTo(key.toString(), end) };
         },
         scan: async function* () {
@@ -153,11 +139,16 @@ test('a client of grpc-js calls our server', async () => {
     });
     // grpc-js sends the host as the name for TLS, and Node.js refuses an address there.
     const calls = new GrpcJsClient(`localhost:${server.port}`, credentials);
+    const certificates = encrypted ? await new TestFolder('client', issueFor(web)).open() : null;
+    const channel = new RpcClient({ certificates, timers: nodeTimers() }).channel(
+      `127.0.0.1:${server.port}`,
+    );
     try {
       await checkCalls(calls);
-      assert.ok(aborted !== null);
-      await aborted;
+      await checkCalls(ours(channel));
+      assert.is((await Promise.all(aborted)).length, 2);
     } finally {
+      channel.close();
       calls.close();
       await close();
     }

@@ -1,13 +1,11 @@
 /** TLS over a link on which one record takes far longer than any limit of silence. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { ServerCredentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RpcClient } from '../../../src/network/rpc/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { authority, client, issueFor, node, TestFolder } from '../security/certificates.js';
-import { serveGrpcJs } from './grpc-js.js';
+import { client, issueFor, TestFolder } from '../security/certificates.js';
 import { echoes, startFixture } from './rpc-fixture.js';
 
 const stepMs = 250;
@@ -43,14 +41,14 @@ async function linkTo(port: number, clock: ManualClock) {
   return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, bytes, until, close };
 }
 
-async function checkLink(port: number, clock: ManualClock, upBytes: number): Promise<void> {
+async function checkLink(port: number, clock: ManualClock): Promise<void> {
   const { address, bytes, until, close } = await linkTo(port, clock);
   const certificates = await new TestFolder('client', issueFor(client('web', 'write'))).open();
   const channel = new RpcClient({ certificates, timers: memoryTimers(clock) }).channel(address);
   try {
     const echo = echoes(channel.openSession());
     assert.is(await until(echo('a'), 0), 'a');
-    Object.assign(bytes, { up: upBytes, down: 256 });
+    Object.assign(bytes, { up: 256, down: 256 });
     assert.is((await until(echo(text))).replace(text, 'whole'), 'whole');
     bytes.down = 0;
     const silentMs = clock.monotonicMs();
@@ -66,16 +64,7 @@ test('a link of 1 KiB a second is alive, and one that passes nothing is not', as
   const clock = new ManualClock();
   const certificates = await new TestFolder().open();
   const { server, close } = await startFixture({ certificates, timers: memoryTimers(clock) });
-  await checkLink(server.port, clock, 256).finally(close);
-});
-
-test('so it is from a server of grpc-js', async () => {
-  const { certificate, key } = issueFor(node(1));
-  const pair = { cert_chain: Buffer.from(certificate), private_key: Buffer.from(key) };
-  const credentials = ServerCredentials.createSsl(Buffer.from(authority.certificate), [pair], true);
-  const server = await serveGrpcJs(credentials, { scanned: [], get: async () => Buffer.of() });
-  const port = Number(server.address.split(':')[1]);
-  await checkLink(port, new ManualClock(), unlimited).finally(server.stop);
+  await checkLink(server.port, clock).finally(close);
 });
 
 test.run();

@@ -204,7 +204,7 @@ test('a server stops although its clients neither read nor close', async () => {
 test('the handshake of TLS names the server, unless its address is a number', async () => {
   const { certificate: cert, key } = issueFor(node(1));
   const names: unknown[] = [];
-  const router = createTlsServer({ cert, key, ALPNProtocols: ['h2'] }, (socket) => {
+  const router = createTlsServer({ cert, key, ALPNProtocols: ['themis/1'] }, (socket) => {
     names.push(socket.servername);
     socket
       .on('error', () => undefined)

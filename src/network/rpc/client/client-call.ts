@@ -1,6 +1,6 @@
 /**
- * The client's end of a call, over `themis/1` or gRPC. It ends once, with the server's status or
- * with the failure that prevented one.
+ * The client's end of a call. It ends once, with the server's status or with the failure that
+ * prevented one.
  *
  * Invariant: a call that the server cannot have begun fails with THEMIS_UNAVAILABLE, and a call
  * that was sent completely fails with THEMIS_OUTCOME_UNKNOWN.
@@ -17,28 +17,18 @@ import {
 import { decodeBytesMessage } from '../bytes-message.js';
 import type { CallHeaders } from '../server-stream.js';
 
-/** Carries one call at a time. */
-export interface ClientConnection {
+/** The side of a ClientConnection that its call uses. */
+interface CallCarrier {
   begin(call: ClientCall): void;
-  /** False when the caller should wait for `drained`. */
   send(message: Uint8Array): boolean;
   halfClose(): void;
   cancel(): void;
   pause(isPaused: boolean): void;
-  /** Fails an open call with the reason. */
-  close(reason?: Error): void;
-}
-
-export interface ConnectionOwner {
-  /** The connection is established, or its call has ended. */
-  free(connection: ClientConnection, isRefused?: boolean): void;
-  /** The last callback for this connection. `cause` is null if the server closed it. */
-  closed(connection: ClientConnection, cause: unknown): void;
 }
 
 type ClientCallState =
   | { readonly kind: 'waiting'; readonly messages: Uint8Array[]; bytes: number }
-  | { readonly kind: 'open'; readonly connection: ClientConnection }
+  | { readonly kind: 'open'; readonly connection: CallCarrier }
   | { readonly kind: 'ended' };
 
 export class ClientCall implements FramePort {
@@ -70,7 +60,7 @@ export class ClientCall implements FramePort {
   }
 
   /** False when the call has ended meanwhile. */
-  beginOn(connection: ClientConnection): boolean {
+  beginOn(connection: CallCarrier): boolean {
     const state = this.#state;
     if (state.kind !== 'waiting') return false;
     this.#state = { kind: 'open', connection };

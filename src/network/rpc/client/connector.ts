@@ -1,26 +1,18 @@
 /**
- * Opens one connection: with `themis/1` if the server offers it, otherwise through grpc-js. With
- * TLS, ALPN selects the protocol; in plaintext, the server's first bytes do.
+ * Opens one connection of `themis/1`.
  *
  * Each step (TCP, TLS, greeting) has its own time limit, and shows how long a round trip takes.
  */
-import { once } from 'node:events';
-import { isIPv6, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { codeOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  type ByteSocket,
-  keepProcessAlive,
-  type TimerHandle,
-  type Timers,
-} from '../../../runtime/io/index.js';
+import type { ByteSocket, TimerHandle, Timers } from '../../../runtime/io/index.js';
 import { readFirstBytes } from '../bare/first-bytes.js';
 import { bareProtocol, greeting } from '../bare/records.js';
 import type { ClientTls } from '../credentials.js';
-import { BareClientConnection } from './bare-connection.js';
-import { type ClientConnection, type ConnectionOwner, reasonOf, silentFor } from './client-call.js';
-import { type Dial, encrypt } from './dial.js';
+import { reasonOf, silentFor } from './client-call.js';
+import { ClientConnection, type ConnectionOwner } from './client-connection.js';
+import type { Dial } from './dial.js';
 
 export interface ConnectorOptions {
   /** host:port. */
@@ -64,9 +56,8 @@ export function refusalOf(address: string, error: unknown): string | null {
   return `This node refuses the certificate of ${address}: ${why}.`;
 }
 
-export class Connector implements ConnectionOwner {
+export class Connector {
   readonly #options: ConnectorOptions;
-  readonly #tls: ClientTls | null;
   readonly #listener: ConnectorListener;
   readonly #socket: ByteSocket;
   readonly #timer: TimerHandle;
@@ -74,14 +65,12 @@ export class Connector implements ConnectionOwner {
   #reached: string | undefined;
   #stepMs = 0;
   #longestStepMs = 0;
-  #phase: 'asking' | 'changing' | 'connected' | 'failed' = 'asking';
-  #connection: ClientConnection | null = null;
-  #release = (): void => undefined;
+  /** True once connected or failed. */
+  #isSettled = false;
 
   constructor(options: ConnectorOptions, tls: ClientTls | null, listener: ConnectorListener) {
     const { address, timers, dial } = options;
     this.#options = options;
-    this.#tls = tls;
     this.#listener = listener;
     const socket = tls?.connect(address, (one) => dial(address, one)) ?? dial(address, null);
     this.#socket = socket;
@@ -96,7 +85,7 @@ export class Connector implements ConnectionOwner {
     });
     let isSecured = false;
     const lost = (cause: Error | null): void => {
-      if (this.#phase !== 'asking') return;
+      if (this.#isSettled) return;
       const isUnverified = socket instanceof TLSSocket && !!socket.authorizationError;
       if (isUnverified || isCertificateRefused(cause)) this.giveUp(cause, 'client');
       // A server silently closes the connection after the handshake if it does not know our CA.
@@ -112,17 +101,15 @@ export class Connector implements ConnectionOwner {
         // This process refused the node's certificate; an `error` event follows.
         if (socket.destroyed) return;
         if (socket.alpnProtocol === bareProtocol) this.#greet();
-        else if (socket.alpnProtocol === 'h2') this.#changeToGrpc();
-        else this.giveUp('the server does not speak HTTP/2');
+        else this.giveUp(noNode);
       });
     }
   }
 
   /** Aborts the attempt to connect. Does nothing once the connection is established. */
   giveUp(cause: unknown, refusing: RefusingEnd | null = null): void {
-    if (!this.#settle('failed')) return;
+    if (!this.#settle()) return;
     this.#socket.destroy();
-    this.#connection?.close();
     const advice = refusing === 'server' ? strangerAdvice : adviceOn(cause);
     const why = `${reasonOf(cause)}${advice}`;
     const message = `There is no connection to ${this.#options.address}: ${why}.`;
@@ -132,21 +119,10 @@ export class Connector implements ConnectionOwner {
     this.#listener.failed(error, this.#reached);
   }
 
-  free(connection: ClientConnection, isRefused = false): void {
-    this.#settle('connected');
-    this.#listener.free(connection, isRefused);
-  }
-
-  closed(connection: ClientConnection, cause: unknown): void {
-    if (this.#phase === 'connected') this.#listener.closed(connection, cause);
-    else this.giveUp(cause);
-  }
-
-  #settle(phase: 'connected' | 'failed'): boolean {
-    if (this.#phase === 'connected' || this.#phase === 'failed') return false;
-    this.#phase = phase;
+  #settle(): boolean {
+    if (this.#isSettled) return false;
+    this.#isSettled = true;
     this.#timer.cancel();
-    this.#release();
     return true;
   }
 
@@ -160,46 +136,18 @@ export class Connector implements ConnectionOwner {
     const { address, timers } = this.#options;
     this.#socket.write(greeting);
     readFirstBytes(this.#socket, (spoken, bytes) => {
-      if (this.#phase !== 'asking') return;
+      if (this.#isSettled) return;
       this.#stepped();
-      if (spoken !== 'bare') return this.#changeToGrpc();
-      const connection = new BareClientConnection(this.#socket, address, timers, this);
-      this.#connection = connection;
-      this.free(connection);
+      if (spoken !== 'bare') return this.giveUp(noNode);
+      this.#settle();
+      const connection = new ClientConnection(this.#socket, address, timers, this.#listener);
+      this.#listener.free(connection);
       connection.push(bytes);
     });
   }
-
-  /** Falls back to grpc-js, which opens a new socket of its own. */
-  #changeToGrpc(): void {
-    const { address, timers } = this.#options;
-    const { remoteAddress: host = '', remotePort: port } = this.#socket;
-    const target = isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
-    this.#phase = 'changing';
-    this.#socket.destroy();
-    // grpc-js does not keep the process alive while it connects.
-    this.#release = keepProcessAlive();
-    const secure = (socket: Socket): Promise<Socket> => this.#secure(socket);
-    const isEncrypted = this.#tls !== null;
-    const options = { address, target, isEncrypted, secure, timers, owner: this };
-    import('./grpc-connection.js')
-      .then(({ GrpcClientConnection }) => {
-        if (this.#phase === 'changing') this.#connection = new GrpcClientConnection(options);
-      })
-      .catch((error) => this.giveUp(error));
-  }
-
-  async #secure(plain: Socket): Promise<Socket> {
-    if (this.#phase !== 'changing') throw silentFor(limits.rpcConnectMs);
-    this.#stepped();
-    if (this.#tls === null) return plain;
-    const { address } = this.#options;
-    const socket = this.#tls.connect(address, (one) => encrypt(plain, address, one));
-    await once(socket, 'secureConnect');
-    this.#stepped();
-    return socket;
-  }
 }
+
+const noNode = `the server does not speak ${bareProtocol}; name the --listen port of a node, or a proxy that passes TCP on unchanged`;
 
 /** OpenSSL's error codes for a certificate from an unknown CA. */
 const foreignIssuer =
@@ -214,5 +162,6 @@ function adviceOn(cause: unknown): string {
   if (cause === null) return '; either both ends use certificates, or none';
   const code = codeOf(cause) ?? '';
   if (notTls.test(code)) return '; that port does not speak TLS: name the one of --listen';
+  if (code === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL') return `; ${noNode}`;
   return foreignIssuer.test(code) ? '; its CA is not in ca.crt' : '';
 }

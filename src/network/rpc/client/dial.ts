@@ -1,6 +1,6 @@
-/** Opens a socket to a node: plaintext, or TLS that offers both `themis/1` and HTTP/2. */
-import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
-import { connect as connectTls, type TLSSocket } from 'node:tls';
+/** Opens a socket to a node: plaintext, or TLS that offers `themis/1`. */
+import { connect, isIP, type LookupFunction } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { hostPortOf, must } from '../../../runtime/base/index.js';
 import { type ByteSocket, systemNames } from '../../../runtime/io/index.js';
 import { bareProtocol } from '../bare/records.js';
@@ -17,15 +17,9 @@ export const dial: Dial = (address, tls, avoided = []) => {
   const order = avoided.length > 0 && { lookup: lookupAvoiding(avoided), autoSelectFamily: true };
   const place = { ...placeOf(address), ...order };
   if (tls === null) return connect({ ...place, noDelay: true });
-  const options = { ...place, ...tls, ...nameOf(place.host), ALPNProtocols: [bareProtocol, 'h2'] };
+  const options = { ...place, ...tls, ...nameOf(place.host), ALPNProtocols: [bareProtocol] };
   return connectTls(options).setNoDelay();
 };
-
-/** TLS for HTTP/2 alone, over a socket that grpc-js has opened. */
-export function encrypt(socket: Socket, address: string, tls: DialledTls): TLSSocket {
-  const { host } = placeOf(address);
-  return connectTls({ socket, host, ...tls, ...nameOf(host), ALPNProtocols: ['h2'] });
-}
 
 /** With `autoSelectFamily`, Node asks for all addresses, and takes the first that accepts. */
 function lookupAvoiding(avoided: readonly string[]): LookupFunction {

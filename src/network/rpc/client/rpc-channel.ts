@@ -11,7 +11,8 @@ import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
 import { timeoutText } from '../server/grpc-timeout.js';
 import type { ServiceDefinition } from '../server/method.js';
 import { relayedHeader, startHeader } from '../server-stream.js';
-import { ClientCall, type ClientConnection, unreadable } from './client-call.js';
+import { ClientCall, unreadable } from './client-call.js';
+import type { ClientConnection } from './client-connection.js';
 import { Connector, type ConnectorOptions } from './connector.js';
 import type { Dial } from './dial.js';
 

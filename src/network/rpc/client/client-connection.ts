@@ -18,14 +18,17 @@ import {
 } from '../bare/records.js';
 import { errorOf } from '../error-status.js';
 import { statusCodes } from '../status-codes.js';
-import {
-  type ClientCall,
-  type ClientConnection,
-  type ConnectionOwner,
-  silentFor,
-} from './client-call.js';
+import { type ClientCall, silentFor } from './client-call.js';
 
-export class BareClientConnection implements ClientConnection, RecordTaker {
+export interface ConnectionOwner {
+  /** The connection is established, or its call has ended. */
+  free(connection: ClientConnection, isRefused?: boolean): void;
+  /** The last callback for this connection. `cause` is null if the server closed it. */
+  closed(connection: ClientConnection, cause: unknown): void;
+}
+
+/** Carries one call at a time. */
+export class ClientConnection implements RecordTaker {
   readonly #socket: ByteSocket;
   readonly #address: string;
   readonly #timers: Timers;
@@ -77,6 +80,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
     this.#writer.write(recordKinds.open, headersBody(call.headers));
   }
 
+  /** False when the caller should wait for `drained`. */
   send(message: Uint8Array): boolean {
     if (this.#call?.carriesFrames === true) this.#writer.writeFrame(message);
     else this.#writer.write(recordKinds.message, message);
@@ -100,6 +104,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
     else this.#socket.resume();
   }
 
+  /** Fails an open call with the reason. */
   close(reason?: Error): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
