@@ -134,7 +134,9 @@ export {
   type ErrorCode,
   type ErrorHints,
   type EventDetails,
+  type EventLevel,
   ThemisError,
+  type ThemisEvent,
 } from './runtime/base/index.js';
 export type {
   BalancerName,
@@ -142,7 +144,7 @@ export type {
   MetricsRegistry,
   ThemisOptions,
 } from './runtime/config/index.js';
-export type { EventLevel, EventQuery, ThemisEvent } from './runtime/events/index.js';
+export type { EventQuery } from './runtime/events/index.js';
 export type {
   AvailabilitySlo,
   BurnRate,

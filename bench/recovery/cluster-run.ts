@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openAnyStore } from '../../src/api/database/open-any-store.js';
 import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
-import { metadataStoreOn } from '../../src/cluster/replica/metadata-port.js';
+import { metadataStoreOn } from '../../src/cluster/replica/node-engine.js';
 import { ClusterDirectory, SlotMap, slotOf } from '../../src/protocols/metadata/index.js';
 import { encodeRecord, recordKey } from '../../src/protocols/transaction/common/record.js';
 import { assert, inParallel, must } from '../../src/runtime/base/index.js';

@@ -13,11 +13,11 @@ import {
   Confinement,
   defineCertificateGauges,
 } from '../../network/security/index.js';
-import type { RemoteNode } from '../../network/session/index.js';
 import {
   askReport,
   givenUpSender,
   notRelayed,
+  type RemoteNode,
   type RemoteShard,
   simultaneous,
 } from '../../network/session/index.js';
@@ -30,9 +30,10 @@ import {
   isThemisError,
   must,
   ThemisError,
+  type ThemisEvent,
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
+import type { EventQuery } from '../../runtime/events/index.js';
 import { within } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { GivenUpCalls, type Measurements, type SloQuestion } from '../../runtime/slo/index.js';

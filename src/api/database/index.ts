@@ -54,13 +54,15 @@ export {
   openFolder,
   Themis,
 } from './themis.js';
-export type {
-  Transaction,
-  Transactional,
-  TransactionBatch,
-  TransactionWriteOptions,
-  WriteEncodings,
+export {
+  changedValue,
+  deleteStored,
+  readExpiry,
+  type Transaction,
+  type Transactional,
+  type TransactionBatch,
+  type TransactionWriteOptions,
+  type WriteEncodings,
 } from './transaction.js';
-export { changedValue, deleteStored, readExpiry } from './transaction.js';
 export type { SagaList, TransactionList } from './unfinished-work.js';
 export type { Change, Commit, Watch } from './watch.js';

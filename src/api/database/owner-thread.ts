@@ -1,8 +1,8 @@
 /** A handle's end of the thread that owns a shared folder (shared-owner.ts). */
 import { uniqueId } from '../../protocols/leases/index.js';
-import { harmless } from '../../runtime/base/index.js';
+import { harmless, type ThemisEvent } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import { EventLog, type ThemisEvent } from '../../runtime/events/index.js';
+import { EventLog } from '../../runtime/events/index.js';
 import { nodeClock, nodeTimers, removeSocketAtExit, within } from '../../runtime/io/index.js';
 import { ResidentThread, workerUrls } from '../../runtime/pool/index.js';
 import type { Collected } from '../../runtime/telemetry/index.js';

@@ -1,7 +1,8 @@
 /** The part of a database that reports on it: health, objectives, metrics and spans. */
 
+import type { ThemisEvent } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
-import { checkEventQuery, type EventQuery, type ThemisEvent } from '../../runtime/events/index.js';
+import { checkEventQuery, type EventQuery } from '../../runtime/events/index.js';
 import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.js';
 import {
   type CapacityReport,

@@ -2,8 +2,8 @@
 
 import type { CallFailure } from '../../network/frames/index.js';
 import type { NodeRecord, ShardRecord } from '../../protocols/metadata/index.js';
+import type { ThemisEvent } from '../../runtime/base/index.js';
 import type { ThemisOptions } from '../../runtime/config/index.js';
-import type { ThemisEvent } from '../../runtime/events/index.js';
 import type { SloOptions, SloReport } from '../../runtime/slo/index.js';
 import type { Health } from '../../store/contract/index.js';
 import type { ReplicaSummary } from '../replica/index.js';

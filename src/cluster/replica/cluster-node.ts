@@ -35,8 +35,13 @@ import { outcomeOf } from '../../runtime/pool/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
 import { isShortCommand } from '../../storage/state/index.js';
 import { giveUpSegments, type Log, spaceLevels } from '../../storage/wal/index.js';
-import type { CopyReport, FragmentNode, ShardService } from '../../store/contract/index.js';
-import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
+import {
+  type AuditProgress,
+  type CopyReport,
+  type FragmentNode,
+  type ShardService,
+  sumOfAudits,
+} from '../../store/contract/index.js';
 import {
   type Backend,
   type ComputeTarget,

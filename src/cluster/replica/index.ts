@@ -44,7 +44,7 @@ export { NodeFolder, readNodeFile, shardFolder } from './node-folder.js';
 export { type NodeMachine, nodeMachine } from './node-machine.js';
 export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 export { observeNodes } from './observe-nodes.js';
-export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
+export { portsOf, readBlock, writeBlock } from './sealed-file.js';
 export { OpenReplica } from './shard/open-replica.js';
 export { isSameMember } from './unsafe-recover.js';
 export { tooWideFor } from './values/cluster-code.js';

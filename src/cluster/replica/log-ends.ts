@@ -21,7 +21,8 @@ import { isOlderStart, type NodeStart } from '../../protocols/metadata/index.js'
 import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlockFormat } from '../../runtime/kernel/index.js';
-import { type ClusterPorts, readBlock, writeBlock } from './sealed-file.js';
+import type { FolderFiles } from '../../storage/tables/index.js';
+import { readBlock, writeBlock } from './sealed-file.js';
 
 export type LogEnd = Pick<EntryName, 'ballot' | 'index'>;
 
@@ -49,7 +50,7 @@ export function endsAfter(a: LogEnd, b: LogEnd): boolean {
 }
 
 export function writeLogEnds(
-  ports: ClusterPorts,
+  ports: FolderFiles,
   nodeDirectory: string,
   { clusterId, node, incarnation, boot }: LogOwner,
   all: readonly LogEnd[],
@@ -71,7 +72,7 @@ export function writeLogEnds(
 
 /** By group; null when the file is missing, damaged, or older than the node's newest start. */
 export function readLogEnds(
-  ports: ClusterPorts,
+  ports: FolderFiles,
   nodeDirectory: string,
   newest: LogOwner,
 ): LogEnd[] | null {

@@ -3,6 +3,7 @@
 import { bufferOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FileSystem, readDamaged, systemFailure, withFile } from '../../runtime/io/index.js';
+import type { FolderFiles } from '../../storage/tables/index.js';
 import { readSuperblock, superblockPath } from '../../storage/wal/index.js';
 import {
   identityIn,
@@ -12,13 +13,12 @@ import {
   isNameOfNewFolder,
   lostName,
 } from '../../store/core/index.js';
-import type { ClusterPorts } from './sealed-file.js';
 
 /**
  * The number of the last start in a node's superblock: 0 for none, a message if it is damaged.
  * Throws THEMIS_IO when the drive fails every read of the file, since the file may be intact.
  */
-export function lastBootOf(ports: ClusterPorts, directory: string): number | string {
+export function lastBootOf(ports: FolderFiles, directory: string): number | string {
   const path = superblockPath(directory);
   try {
     const read = readSuperblock(ports.fileSystem, path, ports.kernel, undefined, ports.repaired);
@@ -33,7 +33,7 @@ export function lastBootOf(ports: ClusterPorts, directory: string): number | str
   }
 }
 
-function isUnreadable({ fileSystem }: ClusterPorts, path: string): boolean {
+function isUnreadable({ fileSystem }: FolderFiles, path: string): boolean {
   return withFile(fileSystem, path, { access: 'read' }, (file) => {
     const block = new Uint8Array(limits.blockBytes);
     const blocks = Math.floor(file.size() / block.length);
@@ -60,7 +60,7 @@ export function isAway(error: unknown): boolean {
  * Throws THEMIS_FOLDER_FOREIGN unless a folder without the file `node` holds the remains of a node
  * of this cluster, or nothing: only those may be set aside.
  */
-export function checkRemains(ports: ClusterPorts, directory: string, clusterId: string): void {
+export function checkRemains(ports: FolderFiles, directory: string, clusterId: string): void {
   const { fileSystem, kernel } = ports;
   if (fileSystem.stat(directory)?.kind !== 'directory') return;
   const refusal = (what: string): ThemisError => {
@@ -83,10 +83,7 @@ export function checkRemains(ports: ClusterPorts, directory: string, clusterId: 
  * Moves a node's data, and nothing else, into `lost/` inside its folder. The folder stays where it
  * is, since it may be a mount point or a link. Such subfolders stay too: see requireMovable.
  */
-export function setAside(
-  { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
-  directory: string,
-): void {
+export function setAside({ fileSystem }: Pick<FolderFiles, 'fileSystem'>, directory: string): void {
   if (fileSystem.stat(directory)?.kind !== 'directory') return;
   const all = fileSystem.list(directory);
   const isEmpty = (name: string): boolean => isEmptyFolder(fileSystem, `${directory}/${name}`);
@@ -115,7 +112,7 @@ export function setAside(
  * it before the node takes a new incarnation: a refused rejoin must leave the folder usable.
  */
 export function requireMovable(
-  { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
+  { fileSystem }: Pick<FolderFiles, 'fileSystem'>,
   directory: string,
   why = '',
 ): void {

@@ -7,21 +7,28 @@ import type { MemberName } from '../../protocols/consensus/index.js';
 import {
   ClusterDirectory,
   type GroupMembers,
+  type MetadataStore,
   shardTitle,
   storeIdOf,
   type ValueRisk,
 } from '../../protocols/metadata/index.js';
 import type { BackgroundScheduler } from '../../runtime/background/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { assert, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
 import { type DiskTrouble, systemFailure } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
+import { BlobReference, pagesOf, type StoredValue } from '../../storage/state/index.js';
 import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
 import type { Health } from '../../store/contract/index.js';
-import { damageText, type EngineMetrics, type Metrics } from '../../store/core/index.js';
+import {
+  damageText,
+  type EngineMetrics,
+  type Metrics,
+  type Store,
+} from '../../store/core/index.js';
 import { createPins, type SnapshotPins } from '../../store/scans/index.js';
 import type { ClusterNode, ClusterNodeDeps } from './cluster-node.js';
 import type { LogState } from './driver/fitness.js';
@@ -29,12 +36,13 @@ import type { NodeDriver } from './driver/node-driver.js';
 import { canContinue } from './group-logs.js';
 import type { ShardHost } from './host/shard-host.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
-import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
 import type { LargeValues } from './values/cluster-values.js';
+
+const pageEntries = 256;
 
 export interface NodeEngineDeps extends ClusterNodeDeps {
   readonly machine: NodeMachine;
@@ -363,4 +371,28 @@ export class NodeEngine {
 
 function nameOf({ node, incarnation }: MemberName): MemberName {
   return { node, incarnation };
+}
+
+export /** Adapts a shard's store to the interface that the cluster's directory uses. */
+function metadataStoreOn(store: Store): MetadataStore {
+  return {
+    get ballot() {
+      return store.ballot;
+    },
+    entries: (range) => allEntries(store, range),
+    writeAt: (operationsAt) => store.writeAt(operationsAt),
+  };
+}
+
+async function allEntries(store: Store, range: KeyRange) {
+  const entries: (readonly [Uint8Array, Uint8Array])[] = [];
+  for await (const page of pagesOf(store.iterate(range), pageEntries)) {
+    for (const [key, value] of page) entries.push([key, bytesOf(value)]);
+  }
+  return entries;
+}
+
+function bytesOf(value: StoredValue): Uint8Array {
+  assert(!(value instanceof BlobReference), 'metadata lies in the log, not on devices');
+  return value;
 }

@@ -33,7 +33,7 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import { coded, readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { removeUnusedTables } from '../../storage/tables/index.js';
+import { type FolderFiles, removeUnusedTables } from '../../storage/tables/index.js';
 import {
   prepareSnapshots,
   releaseReserve,
@@ -51,7 +51,7 @@ import {
 } from '../../store/core/index.js';
 import { lastBootOf, requireMovable, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
-import { type ClusterPorts, portsOf } from './sealed-file.js';
+import { portsOf } from './sealed-file.js';
 
 const plainFormat: BlockFormat = { magic: 'THEMISND', version: 1 };
 const placedFormat: BlockFormat = { ...plainFormat, version: 2 };
@@ -73,7 +73,7 @@ export function shardFolder(nodeDirectory: string, group: number): string {
  * Reads the file `node` of a folder that is not locked; null when it is missing or damaged. Throws
  * THEMIS_FORMAT_NEWER and the system's errors.
  */
-export function readNodeFile(ports: ClusterPorts, directory: string): NodeMembership | null {
+export function readNodeFile(ports: FolderFiles, directory: string): NodeMembership | null {
   const path = `${directory}/${nodeFileName}`;
   const found = ports.fileSystem.stat(path);
   if (found?.kind !== 'file' || found.bytes > limits.nodeFileBytesMax) return null;
@@ -209,7 +209,7 @@ export class NodeFolder {
  * Each state cleans its folder when it opens. On a full disk that is too late: the leftovers of a
  * later state may take the space that an earlier state needs to open.
  */
-function removeLeftovers({ fileSystem, kernel }: ClusterPorts, directory: string): void {
+function removeLeftovers({ fileSystem, kernel }: FolderFiles, directory: string): void {
   for (let group = 0; fileSystem.stat(shardFolder(directory, group)) !== null; group++) {
     const space = fileSystem.space(directory);
     if (space.freeBytes >= stateSpaceOf(space)) return;

@@ -6,15 +6,13 @@ import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/ind
 import type { FolderFiles } from '../../storage/tables/index.js';
 import type { Backend } from '../../store/core/index.js';
 
-export type ClusterPorts = FolderFiles;
-
 export function portsOf({ fileSystem, kernel }: Pick<Backend, 'fileSystem' | 'kernel'>) {
   return { fileSystem, kernel: kernel.kernel };
 }
 
 /** Null when the file is missing, damaged, or of an older format. Throws THEMIS_FORMAT_NEWER. */
 export function readBlock(
-  { fileSystem, kernel }: ClusterPorts,
+  { fileSystem, kernel }: FolderFiles,
   path: string,
   format: BlockFormat,
 ): Uint8Array | null {
@@ -32,7 +30,7 @@ export function readBlock(
 
 /** Seals a block and atomically replaces the file with it. */
 export function writeBlock(
-  { fileSystem: fs, kernel }: ClusterPorts,
+  { fileSystem: fs, kernel }: FolderFiles,
   directory: string,
   name: string,
   block: Uint8Array,

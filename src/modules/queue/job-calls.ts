@@ -7,7 +7,6 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { isTime } from '../../store/writes/index.js';
 import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.js';
-import { originOf } from './failure-origin.js';
 import {
   firstFailedId,
   type JobStore,
@@ -17,7 +16,9 @@ import {
 } from './job-store.js';
 import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.js';
 import { checkedSchedule } from './schedule.js';
-import type { AddOptions, JobOperation, QueueCalls } from './types.js';
+import type { AddOptions, FailedJob, JobOperation, QueueCalls } from './types.js';
+
+const scheduledRunId = /^(.+)@(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)(?:@[\da-f-]{36})*$/s;
 
 /** `prepare` checks and copies the arguments at the call, and returns the work of the transaction. */
 type JobWriter = <T>(id: unknown, prepare: () => (tx: JobTransaction) => Promise<T>) => Promise<T>;
@@ -215,4 +216,23 @@ export function checkedId(id: unknown, charactersMax = idCharactersMax): string 
 /** Throws THEMIS_RECORD_INVALID. */
 function copyOfData(data: unknown): unknown {
   return cborEncoding.decode(cborEncoding.encode(data));
+}
+
+/**
+ * Finds the due time and the schedule of an entry of `failed`.
+ *
+ * An entry without `dueMs` has its schedule and due time only in its id. A single job may have an
+ * id of that form, so the schedule must exist.
+ */
+async function originOf(
+  store: JobStore,
+  tx: JobTransaction,
+  failed: FailedJob<unknown>,
+): Promise<Pick<FailedJob<unknown>, 'dueMs' | 'scheduleId'>> {
+  if (failed.dueMs !== undefined) return failed;
+  const [, scheduleId, time = ''] = scheduledRunId.exec(firstFailedId(failed)) ?? [];
+  const dueMs = Date.parse(time);
+  if (scheduleId === undefined || Number.isNaN(dueMs)) return {};
+  const [state] = await store.read(tx, [scheduleId]);
+  return state?.schedule === undefined ? {} : { dueMs, scheduleId };
 }

@@ -44,15 +44,15 @@ export {
   writeCommand,
   writeCommandOperation,
 } from './common/command-operations.js';
-export type { ProtocolName, StagingShard } from './common/cross-shard-commit.js';
 export {
   allEnded,
   type CommittingShard,
   isNeverLogged,
   isRefused,
+  type ProtocolName,
+  type StagingShard,
 } from './common/cross-shard-commit.js';
-export type { Claim, LockedKeys } from './common/key-locks.js';
-export { KeyLocks } from './common/key-locks.js';
+export { type Claim, KeyLocks, type LockedKeys } from './common/key-locks.js';
 export {
   isAboveRange,
   isBelowRange,

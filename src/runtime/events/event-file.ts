@@ -3,10 +3,9 @@
  * damaged lines are skipped, and after a failed write the next one replaces the file.
  */
 
-import { harmless, SerialQueue } from '../base/index.js';
+import { eventLevels, harmless, SerialQueue, type ThemisEvent } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type BackgroundFiles, type Timers, within } from '../io/index.js';
-import { eventLevels, type ThemisEvent } from './event.js';
 import type { EventLog } from './event-log.js';
 
 export const eventFileName = 'events.log';

@@ -1,15 +1,18 @@
 /** The recent events of a node or an embedded store, in memory. */
 import {
+  type EventDetails,
+  type EventLevel,
   escapedLine,
   type FileRepair,
   messageOf,
   reportIfDefect,
+  type ThemisEvent,
   wasInterrupted,
   withoutSecrets,
 } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
-import type { EventDetails, EventLevel, EventRecorder, ThemisEvent } from './event.js';
+import type { EventRecorder } from './event.js';
 import { withoutKeys } from './event-keys.js';
 
 type EventListener = (event: ThemisEvent) => void;

@@ -1,7 +1,7 @@
 /** Selects events, of one node or of several. */
-import { invalid } from '../base/index.js';
+import { eventLevels, invalid, type ThemisEvent } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type EventQuery, eventLevels, isAtLeast, type ThemisEvent } from './event.js';
+import { type EventQuery, isAtLeast } from './event.js';
 
 /** Returns a copy with only the known fields. Throws THEMIS_CONFIG_INVALID. */
 export function checkEventQuery({ sinceMs, level, limit }: EventQuery): EventQuery {

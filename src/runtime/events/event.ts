@@ -1,13 +1,6 @@
 /** The one way to record an event, and queries for events. */
 import { type EventDetails, type EventLevel, eventLevels } from '../base/index.js';
 
-export {
-  type EventDetails,
-  type EventLevel,
-  eventLevels,
-  type ThemisEvent,
-} from '../base/index.js';
-
 export interface EventRecorder {
   record(level: EventLevel, event: string, message: string, details?: EventDetails): void;
 }

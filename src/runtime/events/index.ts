@@ -4,14 +4,7 @@
  * Invariants: recording never throws and never waits; the number of kept events and their size are
  * bounded; their text cannot end a line or steer a terminal.
  */
-export {
-  type EventLevel,
-  type EventQuery,
-  type EventRecorder,
-  eventLevels,
-  isAtLeast,
-  type ThemisEvent,
-} from './event.js';
+export { type EventQuery, type EventRecorder, isAtLeast } from './event.js';
 export { EventFile, eventFileName } from './event-file.js';
 export { EventLog } from './event-log.js';
 export { checkEventQuery, selectEvents } from './event-query.js';

@@ -6,7 +6,7 @@
 export { poolEntry } from './envelope.js';
 export { folderOnThread } from './folder-thread.js';
 export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
-export { PoolShare } from './pool-share.js';
+export { PoolShare, UserTasks } from './pool-share.js';
 export { ResidentThread, type ThreadPart } from './resident-thread.js';
 export { SharedThread, type ThreadUser } from './shared-thread.js';
 export { processThreadKeeper, ThreadKeeper, type WarmablePool } from './thread-keeper.js';
@@ -18,5 +18,4 @@ export {
   type ThreadPort,
   type ThreadRequest,
 } from './thread-port.js';
-export { UserTasks } from './user-tasks.js';
 export { workerUrls } from './worker-urls.js';

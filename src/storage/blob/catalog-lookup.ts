@@ -4,7 +4,7 @@
  */
 import { limits } from '../../runtime/config/index.js';
 import type { BlobEntry } from '../state/index.js';
-import type { BlobListing } from './repair-ports.js';
+import type { BlobListing } from './blob-ports.js';
 import { TaskBatcher } from './task-batcher.js';
 
 /** The entries after the blob `first`, in pages of `surveyBatch`. */

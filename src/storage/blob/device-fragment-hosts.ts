@@ -10,6 +10,7 @@ import type {
   VolumeExtent,
   WrittenFragment,
 } from '../device/index.js';
+import type { RepairDevices } from './blob-ports.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { CatalogValue, FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.js';
 import { digestOf, type Manifest } from './manifest.js';
@@ -17,7 +18,6 @@ import type { FragmentFinding } from './read-pieces.js';
 import { isSamePlace } from './read-triage.js';
 import { type PlannedStripe, type StripeRebuild, stripesToRebuild } from './rebuild-stripes.js';
 import type { RepairMetrics } from './repair-metrics.js';
-import type { RepairDevices } from './repair-ports.js';
 import type { StripeToCheck } from './scrub-stripe.js';
 import type { PlaceFacts } from './shard-health-report.js';
 import { SharedSlab } from './shared-slab.js';

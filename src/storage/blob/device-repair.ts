@@ -9,6 +9,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
 import type { FragmentName } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
+import type { BlobListing, RepairDeviceView } from './blob-ports.js';
 import { catalogPages } from './catalog-lookup.js';
 import {
   DeviceFragmentHosts,
@@ -21,7 +22,6 @@ import { HotSpares } from './hot-spare.js';
 import type { Manifest } from './manifest.js';
 import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 import { shardId, showRedundancy } from './repair-metrics.js';
-import type { BlobListing, RepairDeviceView } from './repair-ports.js';
 import { allBlobs, type RepairOutcomes } from './repair-watch.js';
 import { Scrub, type ScrubStep, scheduled } from './scrub.js';
 import type { ScrubNote } from './scrub-note.js';

@@ -10,8 +10,7 @@
  */
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import { unlessRefused } from '../../runtime/io/index.js';
+import { type TimerHandle, type Timers, unlessRefused } from '../../runtime/io/index.js';
 import {
   type FragmentReads,
   fragmentRowNumbers,

@@ -12,7 +12,7 @@
 import { assert, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { RepairDevices, RepairDeviceView } from './repair-ports.js';
+import type { RepairDevices, RepairDeviceView } from './blob-ports.js';
 import { asThemisError } from './task-error.js';
 
 export interface HotSpareDeps {

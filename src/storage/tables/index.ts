@@ -5,12 +5,12 @@
 
 export { watchBorders } from './classic-order.js';
 export { type DeadValue, findDeadValue } from './dead-values.js';
-export { levelFault } from './level-fault.js';
 export { auditLevelDb } from './leveldb-audit.js';
 export {
   closedError,
   isDeviceError,
   isStateBroken,
+  levelFault,
   openError,
   storeError,
 } from './leveldb-errors.js';
@@ -42,10 +42,17 @@ export {
   type StorePart,
 } from './repair-table.js';
 export { type CheckedState, checkState } from './state-check.js';
-export { damageBehind, type StateDamage, stateDamage, tablesDamaged } from './state-damage.js';
+export {
+  type DamagedKeyRange,
+  damageBehind,
+  type StateDamage,
+  type SuspectTables,
+  stateDamage,
+  type TableLosses,
+  tablesDamaged,
+} from './state-damage.js';
 export { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
 export { TableBorders } from './table-borders.js';
-export type { DamagedKeyRange, SuspectTables, TableLosses } from './table-damage.js';
 export { recordCheckOf, tableFiles } from './table-files.js';
 export {
   encodeGroup,

@@ -2,13 +2,14 @@
 import {
   codeOf,
   type ErrorHints,
+  errnoName,
   faultHints,
   isThemisError,
   messageOf,
   ThemisError,
 } from '../../runtime/base/index.js';
 import { transientCodes } from '../../runtime/io/index.js';
-import { levelFault } from './level-fault.js';
+import { classicHints } from './classic-errors.js';
 
 /** Codes of calls on a closed database, iterator or snapshot. */
 const notOpenCodes: ReadonlySet<unknown> = new Set([
@@ -68,4 +69,30 @@ export function openError(path: string, error: unknown): ThemisError {
   if (!isLost) return refusal(cause, hints);
   const message = `LevelDB cannot open ${path} (${messageOf(cause)}); the state has to be rebuilt.`;
   return new ThemisError('THEMIS_STATE_CORRUPT', message, error, hints);
+}
+
+/** A failure of LevelDB as fields, whether the addon, classic-level or a file call reported it. */
+export interface LevelFault {
+  /** `other` is any failure that says nothing about the content of the files. */
+  readonly kind: 'corruption' | 'locked' | 'other';
+  readonly hints: ErrorHints;
+}
+
+export function levelFault(error: unknown): LevelFault {
+  const code = codeOf(error);
+  const hints = levelHints(error);
+  if (code === 'LEVEL_CORRUPTION') return { kind: 'corruption', hints };
+  // classic-level gives this code also where the file system has no locks.
+  const isLocked = code === 'LEVEL_LOCKED' && hints.errno !== 'ENOLCK';
+  return { kind: isLocked ? 'locked' : 'other', hints };
+}
+
+function levelHints(error: unknown): ErrorHints {
+  // The synchronous reads of classic-level fail without a code.
+  const isOfLevel = codeOf(error)?.startsWith('LEVEL_') ?? true;
+  if (!isOfLevel) return faultHints(error);
+  const { errno: number, path }: { errno?: number; path?: string } = Object(error);
+  if (number === undefined) return classicHints(error);
+  const errno = errnoName(number);
+  return { ...(errno && { errno }), ...(path && { files: [path] }) };
 }

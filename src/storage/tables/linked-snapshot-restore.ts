@@ -6,7 +6,7 @@ import { type FileLinks, unlessRefused, writeSmallFile } from '../../runtime/io/
 import { rewriteStaleKeys } from './classic-order.js';
 import type { NamedTable } from './leveldb-version.js';
 import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.js';
-import type { SuspectTables } from './table-damage.js';
+import type { SuspectTables } from './state-damage.js';
 import { copyFile, rebuildTable, type TableGroup } from './table-groups.js';
 import { looksWhole, repairTable, type TableDeps, tableName } from './table-repair.js';
 

@@ -20,7 +20,7 @@ import { tablesIn } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';
 import { type LinkedSnapshot, linkedManifest } from './linked-snapshot.js';
 import { groupOf, type LinkingDeps, linkTables, rebuildIn } from './linked-snapshot-restore.js';
-import type { DamagedKeyRange, TableLosses } from './table-damage.js';
+import type { DamagedKeyRange, TableLosses } from './state-damage.js';
 import { copyFile } from './table-groups.js';
 import { repairTable, type TableDeps, tableName } from './table-repair.js';
 

@@ -3,9 +3,8 @@
  * and the same bytes. Steps run when the injected scheduler says so.
  */
 import { isTransient } from '../../runtime/io/index.js';
-import type { LogDriver } from './log-driver.js';
+import { afterError, answerRequest, type LogDriver } from './log-driver.js';
 import type { LogLoop, StepResult } from './log-loop.js';
-import { afterError, answerRequest } from './log-request.js';
 import type { LogWriter } from './log-writer.js';
 import { spaceLevels } from './space-plan.js';
 

@@ -21,8 +21,8 @@ import {
   type ThreadPort,
   type ThreadRequest,
 } from '../../runtime/pool/index.js';
+import { afterError, answerRequest } from './log-driver.js';
 import type { LogLoop } from './log-loop.js';
-import { afterError, answerRequest } from './log-request.js';
 import type { LogWriter } from './log-writer.js';
 import { logWords } from './ring.js';
 import { spaceLevels } from './space-plan.js';

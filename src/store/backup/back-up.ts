@@ -4,8 +4,13 @@
  * interrupted copy.
  */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { harmless, isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
+import {
+  harmless,
+  isThemisError,
+  type KeyRange,
+  ThemisError,
+  untilAborted,
+} from '../../runtime/base/index.js';
 import { validateOptions } from '../../runtime/config/index.js';
 import {
   type FileSystem,

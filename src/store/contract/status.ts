@@ -136,7 +136,6 @@ export interface DeviceStatus {
 }
 
 /** The scope of a repair. */
-export type { RepairRequest } from '../../storage/blob/index.js';
 
 /** Size and placement of a key's value. */
 export interface ValueStat {

@@ -20,7 +20,7 @@
  */
 
 export { StateClient, type StateListener } from './apply/state-client.js';
-export type { Backend } from './backend/backend.js';
+export type { Backend, OpenState } from './backend/backend.js';
 export {
   type ClusterBackends,
   createClusterBackends,
@@ -28,7 +28,6 @@ export {
   warmNodeThreads,
 } from './backend/backend-node.js';
 export type { ComputeTarget } from './backend/compute-tasks.js';
-export type { OpenState } from './backend/open-state.js';
 export { readingOnly } from './backend/read-only-backend.js';
 export { StateOpener } from './backend/state-opener.js';
 export { BlobCatalog } from './blobs/blob-catalog.js';

@@ -1,5 +1,6 @@
 /** The progress of catch-ups, moves, drains, splits and repairs, and the things that they wait for. */
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
+import { countText, plural } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type {
@@ -11,7 +12,7 @@ import type {
   ReplicaReport,
   ReportedNode,
 } from '../contract/index.js';
-import { countText, groupName, groupsName, named, plural } from './words.js';
+import { groupName, groupsName, named } from './words.js';
 
 interface JudgedCluster {
   readonly cluster: ClusterReport;

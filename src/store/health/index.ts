@@ -4,12 +4,16 @@
  */
 
 export { crowds } from './application-health.js';
-export { caveatsOf, inMemoryOnly } from './caveats.js';
-export { differenceText } from './difference-text.js';
 export { durabilityOf } from './durability.js';
-export { asFinding, findingSentence, stuckCommitsText } from './findings.js';
+export {
+  asFinding,
+  caveatsOf,
+  findingSentence,
+  inMemoryOnly,
+  stuckCommitsText,
+} from './findings.js';
 export { judge, verdictCodes } from './judge.js';
 export { notServingYet } from './node-health.js';
 export { withoutNode } from './without-node.js';
-export { capitalized, groupName, named, plural } from './words.js';
+export { capitalized, differenceText, groupName, named } from './words.js';
 export { WriteStall } from './write-stall.js';

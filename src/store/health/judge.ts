@@ -6,6 +6,7 @@
  *   healthy    otherwise
  */
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
+import { plural } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { sumOfReports } from '../../storage/blob/index.js';
 import {
@@ -29,11 +30,10 @@ import {
   unsurveyed,
   withoutParity,
 } from './blob-findings.js';
-import { caveatsOf } from './caveats.js';
-import { findingSentence, joinShared } from './findings.js';
+import { caveatsOf, findingSentence, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
 import { diskSentences, judgeNodes, silenceOf } from './node-health.js';
-import { capitalized, groupsName, named, plural } from './words.js';
+import { capitalized, groupsName, named } from './words.js';
 import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.js';
 
 /** The values of the gauge themis_health_verdict. */

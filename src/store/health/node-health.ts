@@ -1,6 +1,7 @@
 /** Judges each node: its condition, and whether it may stop now. */
 
 import { isPresent } from '../../protocols/metadata/index.js';
+import { plural } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { diskTroubleText } from '../../runtime/io/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
@@ -20,7 +21,7 @@ import {
   type ValueNeed,
   withoutNode,
 } from './without-node.js';
-import { capitalized, groupsName, named, plural } from './words.js';
+import { capitalized, groupsName, named } from './words.js';
 
 export function judgeNodes(
   cluster: ClusterReport,

@@ -1,5 +1,12 @@
 /** Parts of the sentences about a cluster. */
-export { countText, plural } from '../../runtime/base/index.js';
+import { printableText } from '../../runtime/base/index.js';
+import type { ReplicaDifference } from '../contract/index.js';
+
+const causeTexts = {
+  data: 'other data than a quorum on',
+  get: 'a get disagrees with a scan on',
+  'no-quorum': 'no quorum for one value among',
+} as const;
 
 export function groupName(group: number): string {
   return group === 0 ? 'the metadata shard' : `shard ${group}`;
@@ -19,4 +26,12 @@ export function groupsName(groups: readonly number[]): string {
 
 export function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** `3 keys from "a" to "c": other data than a quorum on node 2`. */
+export function differenceText({ first, last, keys, nodes, cause }: ReplicaDifference): string {
+  const shown = (key: string): string => `"${printableText(Buffer.from(key, 'hex'))}"`;
+  const range =
+    keys === 1 ? `key ${shown(first)}` : `${keys} keys from ${shown(first)} to ${shown(last)}`;
+  return `${range}: ${causeTexts[cause]} ${named('node', nodes)}`;
 }

@@ -3,10 +3,10 @@
  * away has a finding of its own, and makes no other zone critical.
  */
 import { unnamedZone } from '../../protocols/metadata/index.js';
-import { criticalZones } from '../../runtime/base/index.js';
+import { criticalZones, plural } from '../../runtime/base/index.js';
 import type { ClusterReport, CriticalZone, GroupHealth } from '../contract/index.js';
 import { majorityOf } from './without-node.js';
-import { groupsName, plural } from './words.js';
+import { groupsName } from './words.js';
 
 /** Empty in a cluster of one zone, which makes no claim to survive the loss of a zone. */
 export function judgeZones(cluster: ClusterReport, groups: readonly GroupHealth[]): CriticalZone[] {

@@ -4,5 +4,10 @@
  */
 
 export { noDevices } from './no-devices.js';
-export { orInline } from './or-inline.js';
-export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
+export {
+  type BlobSink,
+  orInline,
+  type ValueStream,
+  ValueWriter,
+  type WrittenValue,
+} from './value-writer.js';

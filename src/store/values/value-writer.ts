@@ -333,3 +333,20 @@ function draftsOf(values: readonly (WrittenValue | null)[]): BlobDraft[] {
 function mayBeWritten(code: ErrorCode): boolean {
   return unknownOutcomes.has(code) || errorCodes[code].outcome === 'unknown';
 }
+
+/**
+ * A value that fits the log goes there while too few nodes can take its fragments. `inline` returns
+ * its bytes, or null if it is too long for the log.
+ */
+export async function orInline(
+  staged: Promise<BlobDraft>,
+  inline: () => Uint8Array | null,
+): Promise<WrittenValue> {
+  try {
+    return await staged;
+  } catch (error) {
+    const bytes = isThemisError(error, 'THEMIS_DEVICES_TOO_FEW') ? inline() : null;
+    if (bytes === null) throw error;
+    return { inline: bytes };
+  }
+}

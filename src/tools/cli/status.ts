@@ -2,7 +2,7 @@
 
 import type { Themis } from '../../api/database/index.js';
 import { findCollections, unfinishedPasses } from '../../modules/collection/index.js';
-import { harmless, isThemisError } from '../../runtime/base/index.js';
+import { countText, harmless, isThemisError, plural } from '../../runtime/base/index.js';
 import { within } from '../../runtime/io/index.js';
 import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.js';
 import type {
@@ -19,7 +19,7 @@ import { queryStore } from './common/with-store.js';
 import { trafficText } from './slo/traffic-text.js';
 import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
 import { type Pair, renderPairs, renderTable } from './text/table.js';
-import { bytesText, countText, durationText, plural } from './text/units-text.js';
+import { bytesText, durationText } from './text/units-text.js';
 
 interface UnfinishedPass {
   /** The application, unless the collection is one of the store itself. */

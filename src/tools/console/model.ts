@@ -4,7 +4,7 @@ import type { JobInfo, QueueStats } from '../../modules/queue/index.js';
 import type { LeaseStatus } from '../../protocols/leases/index.js';
 import type { SagaStatus } from '../../protocols/saga/index.js';
 import type { TransactionStatus } from '../../protocols/transaction/index.js';
-import type { ThemisEvent } from '../../runtime/events/index.js';
+import type { ThemisEvent } from '../../runtime/base/index.js';
 import type {
   CapacityReport,
   SloReport,

@@ -1,7 +1,7 @@
 /** The directory of a cluster: updates rest on what is there, all or nothing. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { metadataStoreOn } from '../../../src/cluster/replica/metadata-port.js';
+import { metadataStoreOn } from '../../../src/cluster/replica/node-engine.js';
 import {
   ClusterDirectory,
   type NodeRecord,

@@ -3,10 +3,11 @@
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
 import { nodeFolder } from '../../../src/cluster/member/index.js';
 import type { ShardHost } from '../../../src/cluster/replica/host/shard-host.js';
-import { type ClusterPorts, shardFolder } from '../../../src/cluster/replica/index.js';
-import { metadataStoreOn } from '../../../src/cluster/replica/metadata-port.js';
+import { shardFolder } from '../../../src/cluster/replica/index.js';
+import { metadataStoreOn } from '../../../src/cluster/replica/node-engine.js';
 import { ClusterDirectory } from '../../../src/protocols/metadata/index.js';
 import { isThemisError } from '../../../src/runtime/base/index.js';
+import type { FolderFiles } from '../../../src/storage/tables/index.js';
 import { listSnapshots } from '../../../src/storage/wal/index.js';
 import { checkTwins, scanned } from './engine-client.js';
 import { location } from './engine-disk.js';
@@ -62,7 +63,7 @@ export function whyNotWhole(store: ClusterStore): string | null {
 /** Compares the states of all replicas, and the directory with who is there; returns the values. */
 export async function checkReplicas(
   store: ClusterStore,
-  ports: ClusterPorts,
+  ports: FolderFiles,
   moment: () => Promise<void>,
 ): Promise<Map<string, Buffer>> {
   const { cluster } = store;
@@ -98,7 +99,7 @@ async function takeSnapshot(host: ShardHost, moment: () => Promise<void>): Promi
 function checkStates(
   { cluster }: ClusterStore,
   group: number,
-  { fileSystem, kernel }: ClusterPorts,
+  { fileSystem, kernel }: FolderFiles,
 ): void {
   const hashes = new Map<number, bigint>();
   for (const host of cluster.hostsOf(group)) {

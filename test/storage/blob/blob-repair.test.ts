@@ -9,6 +9,7 @@ import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/blob-ports.js';
 import { repairStripes } from '../../../src/storage/blob/blob-repair.js';
 import type { BlobCompute } from '../../../src/storage/blob/blob-tasks.js';
 import { DeviceFragmentHosts } from '../../../src/storage/blob/device-fragment-hosts.js';
@@ -19,7 +20,6 @@ import type {
   RebuildArgument,
 } from '../../../src/storage/blob/rebuild-stripes.js';
 import { defineRepairMetrics } from '../../../src/storage/blob/repair-metrics.js';
-import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/repair-ports.js';
 import type { FragmentLocation, FragmentName } from '../../../src/storage/device/index.js';
 
 const manifest: Manifest = {

@@ -5,8 +5,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
-import type { RepairJob } from '../../../src/storage/blob/index.js';
-import type { RepairRequest } from '../../../src/store/contract/status.js';
+import type { RepairJob, RepairRequest } from '../../../src/storage/blob/index.js';
 import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
 import {
   bytesOf,

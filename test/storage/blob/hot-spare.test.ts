@@ -3,8 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/blob-ports.js';
 import { HotSpares } from '../../../src/storage/blob/hot-spare.js';
-import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/repair-ports.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 type View = { -readonly [K in keyof RepairDeviceView]: RepairDeviceView[K] };

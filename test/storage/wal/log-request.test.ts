@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type LogWriter, readSuperblock, writeSuperblock } from '../../../src/storage/wal/index.js';
-import { answerRequest } from '../../../src/storage/wal/log-request.js';
+import { answerRequest } from '../../../src/storage/wal/log-driver.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { hasCode } from '../../fixtures/failures.js';
 import { append, dir, folder, identity, kernel, openLog, run } from './log-fixture.js';

@@ -2,13 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { countText, plural } from '../../../src/runtime/base/index.js';
 import { transferText } from '../../../src/tools/cli/common/transfer.js';
 import { LatencyRecorder } from '../../../src/tools/cli/text/latency.js';
 import {
   bytesText,
-  countText,
   durationText,
-  plural,
   rateText,
   throughputText,
 } from '../../../src/tools/cli/text/units-text.js';

@@ -1,9 +1,9 @@
 /** The calls of the admin API, as data: the server and the OpenAPI document are made from them. */
 
 import { nodeStateText } from '../../../protocols/metadata/index.js';
-import { invalid } from '../../../runtime/base/index.js';
+import { type EventLevel, eventLevels, invalid } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { checkEventQuery, type EventLevel, eventLevels } from '../../../runtime/events/index.js';
+import { checkEventQuery } from '../../../runtime/events/index.js';
 import { sumOfReports } from '../../../storage/blob/index.js';
 import type { GroupHealth, Health } from '../../../store/contract/index.js';
 import type { AdminJobs } from './admin-jobs.js';

@@ -4,7 +4,13 @@
  */
 import { votersOf } from '../../../protocols/consensus/index.js';
 import { type BackgroundPass, RateLimit } from '../../../runtime/background/index.js';
-import { harmless, isThemisError, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
+import {
+  harmless,
+  isThemisError,
+  plural,
+  SerialQueue,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, within } from '../../../runtime/io/index.js';
 import { probeKeysStart } from '../../../storage/state/index.js';
@@ -13,13 +19,7 @@ import {
   notLeader,
   type ShardComparison,
 } from '../../../store/contract/index.js';
-import {
-  capitalized,
-  differenceText,
-  groupName,
-  named,
-  plural,
-} from '../../../store/health/index.js';
+import { capitalized, differenceText, groupName, named } from '../../../store/health/index.js';
 import { Duty, type NodeContext } from '../directory/node-context.js';
 import type { NodePeers } from '../peers/node-peers.js';
 import { type ComparedGroup, ComparisonPass } from './comparison-pass.js';

@@ -2,19 +2,20 @@
 
 import type { SlotMap } from '../../../protocols/metadata/index.js';
 import type { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { harmless } from '../../../runtime/base/index.js';
+import { harmless, type ThemisEvent } from '../../../runtime/base/index.js';
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
+import { type EventQuery, selectEvents } from '../../../runtime/events/index.js';
 import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.js';
 import type { Scrape } from '../../../runtime/telemetry/index.js';
-import type {
-  ArchiveBinding,
-  Health,
-  RecoveryReport,
-  ShardComparison,
-  StoreStatus,
+import {
+  type ArchiveBinding,
+  ErasureWaits,
+  type Health,
+  type RecoveryReport,
+  requireErased,
+  type ShardComparison,
+  type StoreStatus,
 } from '../../../store/contract/index.js';
-import { ErasureWaits, requireErased } from '../../../store/contract/index.js';
 import {
   type Backend,
   type EngineMetrics,

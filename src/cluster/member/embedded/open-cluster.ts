@@ -1,7 +1,7 @@
 /** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
 
-import { SlotMap, shardTitle } from '../../../protocols/metadata/index.js';
-import { invalid, Undo } from '../../../runtime/base/index.js';
+import { groupOf, SlotMap, shardTitle } from '../../../protocols/metadata/index.js';
+import { harmless, invalid, Undo } from '../../../runtime/base/index.js';
 import {
   checkReplicasObjective,
   limits,
@@ -12,9 +12,11 @@ import {
   backgroundFilesOver,
   makeWithParents,
   pause,
+  type Runtime,
   systemFailure,
   type Timers,
 } from '../../../runtime/io/index.js';
+import { Runs, runsKey, unlessDamaged } from '../../../storage/state/index.js';
 import { identityBytes } from '../../../storage/wal/index.js';
 import { ArchiveBinding, type RecoveryReport } from '../../../store/contract/index.js';
 import {
@@ -26,10 +28,10 @@ import {
   migrateReplicas,
 } from '../../../store/core/index.js';
 import { createPins } from '../../../store/scans/index.js';
+import type { Watches } from '../../../store/watch/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.js';
 import { initialManifest } from '../stopped/cluster-folder.js';
 import { type FoundCluster, findCluster } from '../stopped/survey.js';
-import { beginRuns } from './begin-runs.js';
 import { Cluster } from './cluster.js';
 import { ClusterStore } from './cluster-store.js';
 import { ClusterStart } from './start-cluster.js';
@@ -202,4 +204,32 @@ function recoveryReport(cluster: Cluster, durationMs: number): RecoveryReport {
     rebuilt: null,
     setAside: [],
   };
+}
+
+/**
+ * Begins the run of this open in all shards (docs/internals/RUNS.md).
+ *
+ * `ends` has the last log index of each group before any election. A read-only copy logs entries
+ * that the real store lacks, so it has a run too, but only in memory.
+ */
+async function beginRuns(
+  watches: Watches,
+  ends: readonly number[],
+  { clock, random }: Pick<Runtime, 'clock' | 'random'>,
+  { readOnly }: { readonly readOnly: boolean },
+): Promise<void> {
+  const { logs, fixedRuns } = watches;
+  if (readOnly) watches.originalEnds = ends;
+  const ids = random.stream('run');
+  const begin = async (shard: number): Promise<void> => {
+    // An election may have cut entries that were not committed.
+    const end = Math.min(ends[groupOf(shard)] ?? 0, await logs.newestOf(shard));
+    const runs = await unlessDamaged(Runs.read((key) => logs.record(shard, key)));
+    // A new run replaces all that were lost.
+    const next = (runs ?? new Runs()).withRun(runs ? end + 1 : 1, ids, clock.wallMs());
+    if (!readOnly) await logs.writeRecord(shard, runsKey, next.record);
+    fixedRuns.set(shard, next);
+  };
+  const onFailure = harmless('a full disk must not stop the open; the earlier run continues');
+  await Promise.all(logs.shardsOf({}).map((shard) => begin(shard).catch(onFailure)));
 }

@@ -24,13 +24,13 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
-import type {
-  ErasureAnswer,
-  ErasureRequest,
-  Obstacle,
-  ShardService,
+import {
+  type ErasureAnswer,
+  type ErasureRequest,
+  ErasureWaits,
+  type Obstacle,
+  type ShardService,
 } from '../../../store/contract/index.js';
-import { ErasureWaits } from '../../../store/contract/index.js';
 import { eraseLog, lostKeys } from '../../../store/core/index.js';
 import {
   type ClusterNode,

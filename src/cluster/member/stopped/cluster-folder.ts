@@ -28,8 +28,9 @@ import {
 import { bufferOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
+import type { FolderFiles } from '../../../storage/tables/index.js';
 import { clusterName } from '../../../store/core/index.js';
-import { type ClusterPorts, readBlock, writeBlock } from '../../replica/index.js';
+import { readBlock, writeBlock } from '../../replica/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
 const states = { creating: 1, created: 2 } as const;
@@ -89,7 +90,7 @@ export function nodeFolder(location: string, node: number): string {
 }
 
 /** Null when the file is missing or damaged. Throws THEMIS_FORMAT_NEWER. */
-export function readCluster(ports: ClusterPorts, location: string): ClusterManifest | null {
+export function readCluster(ports: FolderFiles, location: string): ClusterManifest | null {
   const path = `${location}/${clusterName}`;
   const block =
     readBlock(ports, path, clusterFormat) ??
@@ -110,7 +111,7 @@ export function readCluster(ports: ClusterPorts, location: string): ClusterManif
 }
 
 export function writeCluster(
-  ports: ClusterPorts,
+  ports: FolderFiles,
   location: string,
   manifest: ClusterManifest,
 ): void {

@@ -6,11 +6,15 @@
  * nodes of processes an operator names the folders, so an unusable one is an error.
  */
 
-import type { NodeMembership, NodeRecord } from '../../../protocols/metadata/index.js';
-import { storeIdOf } from '../../../protocols/metadata/index.js';
+import {
+  type NodeMembership,
+  type NodeRecord,
+  storeIdOf,
+} from '../../../protocols/metadata/index.js';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { deadLink } from '../../../runtime/io/index.js';
+import type { FolderFiles } from '../../../storage/tables/index.js';
 import { superblockPath } from '../../../storage/wal/index.js';
 import {
   checkFolderAt,
@@ -19,7 +23,6 @@ import {
   nodeFileName,
 } from '../../../store/core/index.js';
 import {
-  type ClusterPorts,
   checkRemains,
   isAway,
   lastBootOf,
@@ -59,7 +62,7 @@ export interface ReplicasSurvey {
  * Null when there is no cluster yet. Throws THEMIS_FOLDER_INVALID when there are nodes but no file
  * identifies their cluster, and THEMIS_FORMAT_NEWER.
  */
-export function findCluster(ports: ClusterPorts, location: string): FoundCluster | null {
+export function findCluster(ports: FolderFiles, location: string): FoundCluster | null {
   const written = readCluster(ports, location);
   const memberships = readMemberships(ports, location);
   const known = written ?? manifestOf(memberships);
@@ -84,7 +87,7 @@ export function findCluster(ports: ClusterPorts, location: string): FoundCluster
  * THEMIS_FORMAT_NEWER, and the errors of a drive while the cluster is being created.
  */
 export function surveyReplicas(
-  ports: ClusterPorts,
+  ports: FolderFiles,
   location: string,
   manifest: ClusterManifest,
 ): ReplicasSurvey {
@@ -106,7 +109,7 @@ export function surveyReplicas(
   return { present, missing };
 }
 
-function readMemberships(ports: ClusterPorts, location: string): NodeMembership[] {
+function readMemberships(ports: FolderFiles, location: string): NodeMembership[] {
   return Array.from({ length: limits.nodesOfClusterMax }, (_, at) => {
     try {
       return readNodeFile(ports, nodeFolder(location, at + 1)) ?? [];
@@ -133,7 +136,7 @@ interface ClusterFiles {
 
 /** The node's membership, or why its data cannot be used. */
 function findNode(
-  ports: ClusterPorts,
+  ports: FolderFiles,
   { location, manifest, peers }: ClusterFiles,
   node: number,
 ): NodeMembership | Omit<MissingNode, 'kind' | 'node'> {
@@ -166,7 +169,7 @@ function findNode(
 
 /** Refuses the folder of another node. Advises to remove it only if the store does not need it. */
 function checkOwner(
-  ports: ClusterPorts,
+  ports: FolderFiles,
   location: string,
   { clusterId, self }: NodeMembership,
   wanted: { readonly clusterId: string; readonly node: number },

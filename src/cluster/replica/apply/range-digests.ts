@@ -10,10 +10,15 @@ import {
   ThemisError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { DigestQuery, RangeDigest } from '../../../storage/state/index.js';
-import { type Checkpoint, stateDirectory } from '../../../store/core/index.js';
-import { PausedState } from './paused-state.js';
+import { type Checkpoint, type StateClient, stateDirectory } from '../../../store/core/index.js';
 import type { ReplicaSnapshotsDeps } from './replica-snapshots.js';
+
+/** Longest pause at a mark, in milliseconds: writers need room in the ring. */
+const pauseMsMax = 500;
+/** Interval of checking whether the snapshot has begun, in milliseconds. */
+const checkMs = 1;
 
 /** Invariant: one mark is expected, and one range is hashed, at a time. */
 export class RangeDigests {
@@ -128,4 +133,30 @@ export class RangeDigests {
 
 function missed(): ThemisError {
   return new ThemisError('THEMIS_UNAVAILABLE', 'Its state could not stop at the compared entry.');
+}
+
+/** Stops the state at a mark until its snapshot has begun, so that all members read one index. */
+class PausedState {
+  /** Set to 1 once later writes cannot change the snapshot. */
+  readonly begun = new Int32Array(new SharedArrayBuffer(4));
+  readonly #state: StateClient;
+  readonly #checks: TimerHandle;
+  #leftMs = pauseMsMax;
+  #isPaused = true;
+
+  constructor(state: StateClient, timers: Timers) {
+    this.#state = state;
+    state.pause();
+    this.#checks = timers.every(checkMs, () => {
+      this.#leftMs -= checkMs;
+      if (this.#leftMs <= 0 || Atomics.load(this.begun, 0) === 1) this.release();
+    });
+  }
+
+  release(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    this.#checks.cancel();
+    this.#state.release();
+  }
 }

@@ -9,16 +9,14 @@ import {
   type GroupRole,
   type WriteSessionTable,
 } from '../../../protocols/consensus/index.js';
-import type { SlotMap } from '../../../protocols/metadata/index.js';
-import { groupOf } from '../../../protocols/metadata/index.js';
+import { groupOf, type SlotMap } from '../../../protocols/metadata/index.js';
 import {
   type Participant,
   recordKeys,
   type TransactionPeer,
 } from '../../../protocols/transaction/index.js';
 import type { RateLimit } from '../../../runtime/background/index.js';
-import type { KeyRange, ThemisError } from '../../../runtime/base/index.js';
-import { assert } from '../../../runtime/base/index.js';
+import { assert, type KeyRange, type ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import {

@@ -4,11 +4,15 @@ import { groupOf } from '../../../protocols/metadata/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
-import { type JobProgress, type RepairJob, RepairJobs } from '../../../storage/blob/index.js';
+import {
+  type JobProgress,
+  type RepairJob,
+  RepairJobs,
+  type RepairRequest,
+} from '../../../storage/blob/index.js';
 import { asInternal, BlobReference, blobOf } from '../../../storage/state/index.js';
 import {
   type RepairPosition,
-  type RepairRequest,
   type RepairStep,
   type RepairStepReport,
   repairStart,

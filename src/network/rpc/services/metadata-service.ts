@@ -2,13 +2,13 @@
  * MetadataService: nodes gossip and join, and clients watch the nodes and shards of the cluster.
  */
 
-import type {
-  ClusterChange,
-  MetadataHandlers,
-  VersionedTopology,
-  Welcome,
+import {
+  type ClusterChange,
+  clusterLevel,
+  type MetadataHandlers,
+  type VersionedTopology,
+  type Welcome,
 } from '../../../protocols/metadata/index.js';
-import { clusterLevel } from '../../../protocols/metadata/index.js';
 import { unlessRefused } from '../../../runtime/io/index.js';
 import {
   MetadataServiceDefinition,

@@ -27,7 +27,7 @@ import {
   varintOrNull,
 } from '../../../runtime/codec/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { ByteRange } from '../../../storage/blob/index.js';
+import type { ByteRange, RepairRequest } from '../../../storage/blob/index.js';
 import {
   asInternal,
   BlobReference,
@@ -43,7 +43,6 @@ import {
   type RangeLeaders,
   type RangesRequest,
   type ReadPoint,
-  type RepairRequest,
   repairSteps,
   type ShardCut,
   type SlotPage,

@@ -12,7 +12,7 @@ import {
   votingAnswer,
   votingMessage,
 } from '../../../protocols/transaction/index.js';
-import { assert } from '../../../runtime/base/index.js';
+import { assert, type ThemisEvent } from '../../../runtime/base/index.js';
 import {
   allOf,
   type BodyReader,
@@ -24,7 +24,6 @@ import {
   varint,
   varintOrNull,
 } from '../../../runtime/codec/index.js';
-import type { ThemisEvent } from '../../../runtime/events/index.js';
 import type { Measurements } from '../../../runtime/slo/index.js';
 import type { RepairJob } from '../../../storage/blob/index.js';
 import type {

@@ -1,8 +1,8 @@
 /** Queries to every node of a cluster. They need no quorum, and succeed without silent nodes. */
 
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, must, ThemisError, type ThemisEvent } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
+import { type EventQuery, selectEvents } from '../../../runtime/events/index.js';
 import { RunDeadline, type Timers, within } from '../../../runtime/io/index.js';
 import { foreignCause, type NodeAnswer, type NodeReport } from '../../../store/contract/index.js';
 import type { RemoteNode } from './remote-node.js';

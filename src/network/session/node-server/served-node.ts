@@ -22,21 +22,21 @@ import {
   type Observable,
 } from '../../../runtime/slo/index.js';
 import { isReserved } from '../../../storage/state/index.js';
-import type {
-  ArchiveProgress,
-  ComparisonRequest,
-  ErasureAnswer,
-  ErasureRequest,
-  NodeCoordinator,
-  NodeReport,
-  ServedFragments,
-  ServedValues,
-  ShardComparison,
-  ShardService,
-  StaleValue,
-  TransactionCommit,
+import {
+  type ArchiveProgress,
+  type ComparisonRequest,
+  checkedErasureRequest,
+  type ErasureAnswer,
+  type ErasureRequest,
+  type NodeCoordinator,
+  type NodeReport,
+  type ServedFragments,
+  type ServedValues,
+  type ShardComparison,
+  type ShardService,
+  type StaleValue,
+  type TransactionCommit,
 } from '../../../store/contract/index.js';
-import { checkedErasureRequest } from '../../../store/contract/index.js';
 import type { SnapshotPins } from '../../../store/scans/index.js';
 import { Answerer, type Handlers } from '../../frames/index.js';
 import type { CallPolicy, ClientShares } from '../../resilience/index.js';

@@ -15,9 +15,10 @@ import {
   isThemisError,
   type KeyRange,
   ThemisError,
+  type ThemisEvent,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { EventQuery, ThemisEvent } from '../../../runtime/events/index.js';
+import type { EventQuery } from '../../../runtime/events/index.js';
 import {
   keepProcessAlive,
   nodeClock,
@@ -26,7 +27,7 @@ import {
   within,
 } from '../../../runtime/io/index.js';
 import { type Measurements, type SloQuestion, unmeasured } from '../../../runtime/slo/index.js';
-import type { ByteRange, RepairJob } from '../../../storage/blob/index.js';
+import type { ByteRange, RepairJob, RepairRequest } from '../../../storage/blob/index.js';
 import {
   type BlobReference,
   type EntryVisitor,
@@ -40,7 +41,6 @@ import type {
   Health,
   PublicStore,
   ReadPoint,
-  RepairRequest,
   ShardComparison,
   SnapshotUse,
   StoreSpace,

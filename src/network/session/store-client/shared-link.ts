@@ -12,8 +12,9 @@ import {
 } from '../../../protocols/transaction/index.js';
 import { type KeyRange, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
+import { type Clock, keepAlivePause, type Runtime } from '../../../runtime/io/index.js';
 import { Runs, type StoreCursor } from '../../../storage/state/index.js';
+import type { ArchiveStatus } from '../../../store/contract/index.js';
 import { commitsOf } from '../../../store/watch/index.js';
 import {
   type CommandOutcome,
@@ -33,8 +34,9 @@ import { methods } from '../calls/table.js';
 import { type FoundOwner, OwnerCalls, type OwnerCallsDeps } from './owner-calls.js';
 import { ask } from './remote-store.js';
 import { ReopenedCursor } from './reopened-cursor.js';
-import { whenShipped } from './shipped-writes.js';
 import type { OwnerCall, ReadScope, StoreLink } from './store-link.js';
+
+const pollMs = 50;
 
 export interface SharedLinkDeps extends OwnerCallsDeps {
   /** Closes the store if this process owns it. */
@@ -224,4 +226,28 @@ export class SharedLink implements StoreLink {
 function throwUnshipped(cause: unknown): never {
   const message = `The archive may lack writes, so keep the store's folder. ${messageOf(cause)}`;
   throw new ThemisError('THEMIS_ARCHIVE_UNAVAILABLE', message, cause);
+}
+
+/**
+ * Resolves when the archive has all writes from before this call. Throws
+ * THEMIS_ARCHIVE_UNAVAILABLE once it has got no restore point for `limits.archiveCloseMs`.
+ */
+async function whenShipped(
+  runtime: Pick<Runtime, 'clock' | 'timers' | 'keepAlive'>,
+  statusNow: () => Promise<ArchiveStatus | undefined>,
+): Promise<void> {
+  const { clock } = runtime;
+  const calledMs = clock.monotonicMs();
+  let progress = { archivedMs: null as number | null, seenMs: calledMs };
+  for (;;) {
+    const askedMs = clock.monotonicMs();
+    const { state, lagMs = Infinity, archivedMs = null, problem } = (await statusNow()) ?? {};
+    if (state === 'shipping' && lagMs < askedMs - calledMs) return;
+    if (archivedMs !== progress.archivedMs) progress = { archivedMs, seenMs: askedMs };
+    if (askedMs - progress.seenMs >= limits.archiveCloseMs) {
+      const cause = problem ?? 'The process that owns the store has not shipped them yet.';
+      throw new ThemisError('THEMIS_ARCHIVE_UNAVAILABLE', cause);
+    }
+    await keepAlivePause(runtime, pollMs);
+  }
 }

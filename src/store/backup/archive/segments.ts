@@ -16,8 +16,7 @@
 import { limits } from '../../../runtime/config/index.js';
 import { floorOf } from '../../../storage/state/index.js';
 import type { RunRecords } from '../lineage.js';
-import type { ObjectWrite } from './archive-objects.js';
-import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
+import { type ArchiveObjects, archiveCorrupt, type ObjectWrite } from './archive-objects.js';
 import type { HistoryPoint } from './history.js';
 import type { Timeline } from './timeline.js';
 

@@ -32,8 +32,7 @@ import {
   deviceTaskDeps,
   runDeviceTaskOn,
 } from '../../../storage/device/index.js';
-import type { KeyValueStores } from '../../../storage/state/index.js';
-import { withTimedReads } from '../../../storage/state/index.js';
+import { type KeyValueStores, withTimedReads } from '../../../storage/state/index.js';
 import type { CheckedState } from '../../../storage/tables/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
 import { StateInlineDriver } from '../apply/state-inline-driver.js';

@@ -29,7 +29,7 @@ import type { Log } from '../../../storage/wal/index.js';
 import type { StateClient, StateListener } from '../apply/state-client.js';
 import type { StateServe } from '../apply/state-service.js';
 import type { LogReport, LogStart } from '../log/log-service.js';
-import type { ComputeTasks } from './compute-tasks.js';
+import type { ComputeTarget, ComputeTasks } from './compute-tasks.js';
 import type { EventLoopDelay } from './event-loop-delay.js';
 
 export type BlobClasses = typeof import('./blob-classes.js');
@@ -139,4 +139,16 @@ export type RenewState = (
 export interface StartedLogClient {
   readonly log: Log;
   readonly report: LogReport;
+}
+
+/** The applied state of one log, as a plain store or a replica has opened it. */
+export interface OpenState {
+  readonly setting: ComputeTarget;
+  /** The folder of its LevelDB. A plain store moves to another one when it is rebuilt. */
+  readonly path: string;
+  /** The loop that applies committed records. */
+  readonly client: StateClient;
+  /** The handle that the main loop reads through. */
+  readonly store: KeyValueStore;
+  readonly liveSnapshots: LiveSnapshots;
 }

@@ -28,6 +28,7 @@ import {
   type RedundancyRules,
   type RepairJob,
   type RepairMetrics,
+  type RepairRequest,
   ReplacedValues,
   replacedBytesMax,
   type ShardHealthReport,
@@ -46,11 +47,9 @@ import type {
   DeviceStatus,
   ErasureWaits,
   Obstacle,
-  RepairRequest,
   ValueStat,
 } from '../../contract/index.js';
-import type { Backend, BlobClasses } from '../backend/backend.js';
-import type { OpenState } from '../backend/open-state.js';
+import type { Backend, BlobClasses, OpenState } from '../backend/backend.js';
 import { eraseDevices } from '../erasure/device-erasure.js';
 import { openReader } from '../erasure/state-erasure.js';
 import type { StoreBlobs } from '../shard/store.js';

@@ -9,8 +9,7 @@ import {
   newestHaveExpiries,
 } from '../../../storage/state/index.js';
 import type { StateClient } from '../apply/state-client.js';
-import type { Backend } from '../backend/backend.js';
-import type { OpenState } from '../backend/open-state.js';
+import type { Backend, OpenState } from '../backend/backend.js';
 import { Committer, type CommitterOptions } from './committer.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
 

@@ -2,8 +2,7 @@
 
 import { earliestExpiries } from '../../../storage/state/index.js';
 import type { ErasureWaits, Obstacle } from '../../contract/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { OpenState } from '../backend/open-state.js';
+import type { Backend, OpenState } from '../backend/backend.js';
 
 export interface ExpiryErasureDeps {
   readonly backend: Pick<Backend, 'expiryClock'>;

@@ -18,8 +18,7 @@ import { limits } from '../../../runtime/config/index.js';
 import { quotedKey } from '../../../storage/blob/index.js';
 import type { DeadValue } from '../../../storage/tables/index.js';
 import type { ErasureWaits, Obstacle } from '../../contract/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { OpenState } from '../backend/open-state.js';
+import type { Backend, OpenState } from '../backend/backend.js';
 import type { Checkpoint } from '../upkeep/checkpoint.js';
 
 export interface StateErasureDeps {

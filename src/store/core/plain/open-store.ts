@@ -46,10 +46,15 @@ import { unpackPage } from '../../watch/index.js';
 import { findInLog, type LogBacklog } from '../apply/backlog-reader.js';
 import { LogSearch } from '../apply/log-search.js';
 import type { StateServe } from '../apply/state-service.js';
-import type { Backend, RenewState, SharedDeps, StartedLogClient } from '../backend/backend.js';
+import type {
+  Backend,
+  OpenState,
+  RenewState,
+  SharedDeps,
+  StartedLogClient,
+} from '../backend/backend.js';
 import { createNodeBackend } from '../backend/backend-node.js';
 import type { ComputeTarget } from '../backend/compute-tasks.js';
-import type { OpenState } from '../backend/open-state.js';
 import { readOnlyError } from '../backend/read-only-error.js';
 import { StateOpener } from '../backend/state-opener.js';
 import { BlobLayer } from '../blobs/blob-layer.js';

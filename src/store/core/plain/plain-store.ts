@@ -11,10 +11,9 @@ import {
   unfinishedOver,
 } from '../../../protocols/transaction/index.js';
 import type { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { codeOf, type KeyRange } from '../../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
+import { codeOf, type KeyRange, type ThemisEvent } from '../../../runtime/base/index.js';
+import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
+import { type EventQuery, selectEvents } from '../../../runtime/events/index.js';
 import { diskTroubleText, whyNoThreads, within } from '../../../runtime/io/index.js';
 import {
   type CallMeter,

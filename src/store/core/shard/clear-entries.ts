@@ -6,10 +6,10 @@
  */
 
 import { type KeySpan, nameOf, type Reader, spanOf } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
 import {
   bufferOf,
   isThemisError,
+  type KeyRange,
   KiB,
   messageOf,
   must,

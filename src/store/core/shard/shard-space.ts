@@ -10,8 +10,7 @@ import {
   versionsKey,
 } from '../../../storage/state/index.js';
 import type { KeyTotals, StoreContents, StoreSpace } from '../../contract/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { OpenState } from '../backend/open-state.js';
+import type { Backend, OpenState } from '../backend/backend.js';
 import type { Checkpoint } from '../upkeep/checkpoint.js';
 import { estimateKeys } from './key-estimate.js';
 

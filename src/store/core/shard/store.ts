@@ -13,12 +13,12 @@
  */
 
 import type { ReplicatedLog } from '../../../protocols/consensus/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
 import {
   assert,
   type ByteQueue,
   inParallel,
   isThemisError,
+  type KeyRange,
   must,
   ThemisError,
 } from '../../../runtime/base/index.js';
@@ -44,8 +44,7 @@ import type { ChangeFeed } from '../../watch/index.js';
 import { isKeyList, notFound } from '../../writes/index.js';
 import { BacklogReader, type LogBacklog } from '../apply/backlog-reader.js';
 import type { StateListener } from '../apply/state-client.js';
-import type { Backend } from '../backend/backend.js';
-import type { OpenState } from '../backend/open-state.js';
+import type { Backend, OpenState } from '../backend/backend.js';
 import { ApplyLag } from '../commit/apply-lag.js';
 import type { Committer } from '../commit/committer.js';
 import { createExpiringCommitter } from '../commit/expiring-committer.js';

@@ -11,8 +11,7 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { toUserKey, userKeysEnd } from '../../../storage/state/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { OpenState } from '../backend/open-state.js';
+import type { Backend, OpenState } from '../backend/backend.js';
 import { AuditLoop, type AuditLoopDeps } from './audit-loop.js';
 
 export interface OrderAuditDeps extends AuditLoopDeps {

@@ -14,9 +14,8 @@ import { harmless, MiB } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import { isShortOfSpace, type Log, spaceLevels } from '../../../storage/wal/index.js';
-import type { Backend } from '../backend/backend.js';
+import type { Backend, OpenState } from '../backend/backend.js';
 import { logBytesOf } from '../backend/light-folder.js';
-import type { OpenState } from '../backend/open-state.js';
 import type { WatchHistory } from '../log/watch-history.js';
 import type { Checkpoint } from './checkpoint.js';
 

@@ -12,7 +12,13 @@ import {
   prefixOfApplication,
   readDefinitions,
 } from '../../../modules/collection/index.js';
-import { Deferred, type KeyRange, ThemisError, usageError } from '../../../runtime/base/index.js';
+import {
+  countText,
+  Deferred,
+  type KeyRange,
+  ThemisError,
+  usageError,
+} from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { userRange } from '../../../storage/state/index.js';
 import {
@@ -26,11 +32,9 @@ import {
   sourceOfStore,
   timeText,
 } from '../../../store/backup/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { keyOf } from '../common/key-argument.js';
 import { endpointsOf } from '../common/with-store.js';
-import { countText } from '../text/units-text.js';
 import { withArchive } from './run.js';
 
 /** Also true for an archive that lost its descriptor, or if archive-only flags are given. */

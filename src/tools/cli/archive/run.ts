@@ -1,5 +1,5 @@
 /** themis archive status and verify. */
-import { usageError } from '../../../runtime/base/index.js';
+import { plural, usageError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { keepProcessAlive, nodeClock } from '../../../runtime/io/index.js';
 import {
@@ -16,12 +16,11 @@ import {
   timeText,
   wholeTimes,
 } from '../../../store/backup/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { startProgress } from '../text/progress.js';
 import { type Pair, renderPairs } from '../text/table.js';
-import { ageMsOf, durationText, plural } from '../text/units-text.js';
+import { ageMsOf, durationText } from '../text/units-text.js';
 
 /** Opens the archive that the command names. */
 export async function withArchive<T>(

@@ -1,6 +1,6 @@
 /** The source of `backup` and `export`, and the handling of its lost large values and ranges. */
 
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { escapedLine, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { lostRangesOf } from '../../../storage/state/index.js';
 import {
   type BackupOptions,
@@ -10,7 +10,6 @@ import {
 import { decisionAt, inspectFolder } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, storeFolder } from '../common/with-store.js';
-import { escapedLine } from '../text/escapes.js';
 
 /** The folder of `--dir` if it belongs to a node, with a warning to the user; otherwise null. */
 export function stoppedNodeOf(context: CommandContext): string | null {

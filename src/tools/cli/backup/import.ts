@@ -6,14 +6,19 @@ import {
   prefixOfApplication,
   readDefinitions,
 } from '../../../modules/collection/index.js';
-import { isThemisError, KiB, ThemisError, usageError } from '../../../runtime/base/index.js';
+import {
+  isThemisError,
+  KiB,
+  plural,
+  ThemisError,
+  usageError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type OutageDeps, repeated } from '../../../store/backup/index.js';
 import { inFittingBatches } from '../../../store/writes/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
-import { plural } from '../text/units-text.js';
 import { type EntryLine, parseEntryLine, wrong } from './entry-line.js';
 import { ImportProgress } from './import-progress.js';
 import { type TextLine, textLines } from './text-lines.js';

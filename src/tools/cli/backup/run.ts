@@ -1,16 +1,16 @@
 /** themis backup <folder>, and the progress of every copy. */
 
 import { backUpStoppedNode } from '../../../api/database/index.js';
+import { countText, plural } from '../../../runtime/base/index.js';
 import {
   type BackupOptions,
   type BackupReport,
   type ReplayListener,
   refuseUrl,
 } from '../../../store/backup/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
-import { countText, durationText, plural } from '../text/units-text.js';
+import { durationText } from '../text/units-text.js';
 import { startCopyDisplay } from './copy-display.js';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 

@@ -5,10 +5,11 @@
  *     themis         52,100/s  ████████████████████████████████████████
  *     classic-level   4,310/s  ███▎
  */
+
+import { countText, plural } from '../../../runtime/base/index.js';
 import { renderBars } from '../text/chart.js';
 import type { Style } from '../text/style.js';
 import { wrap } from '../text/text-width.js';
-import { countText, plural } from '../text/units-text.js';
 
 export interface OverviewRow {
   readonly workload: string;

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { certificatesIn, identityOf } from '../../../network/security/index.js';
 import { decodeFileText, must, usageError } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
-import { absolute } from '../common/absolute.js';
-import type { CommandContext } from '../common/command.js';
+import { absolute, type CommandContext } from '../common/command.js';
 import { readWholeFile } from '../common/read-file.js';
 import { writeText } from '../object/target-file.js';
 

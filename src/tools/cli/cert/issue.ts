@@ -25,8 +25,7 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type FileSystem, SystemError } from '../../../runtime/io/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import {
   certsFolder,
   checkAbsent,

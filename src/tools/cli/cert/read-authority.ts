@@ -3,8 +3,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
 import { Authorities, endOf, isRoot } from '../../../network/security/index.js';
 import { ThemisError, usageError } from '../../../runtime/base/index.js';
-import { absolute } from '../common/absolute.js';
-import type { CommandContext } from '../common/command.js';
+import { absolute, type CommandContext } from '../common/command.js';
 import { readText } from './certificate-files.js';
 import type { Issued } from './issue-certificate.js';
 

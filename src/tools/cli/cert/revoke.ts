@@ -11,8 +11,7 @@ import {
 } from '../../../network/security/index.js';
 import { messageOf, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { writeText } from '../object/target-file.js';
 import {
   certsFolder,

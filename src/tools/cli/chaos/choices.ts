@@ -11,8 +11,7 @@ import {
   type WorkloadName,
   workloadNames,
 } from '../../chaos/index.js';
-import { absolute } from '../common/absolute.js';
-import type { CommandContext } from '../common/command.js';
+import { absolute, type CommandContext } from '../common/command.js';
 import { didYouMean } from '../common/suggestion.js';
 import { kindOfFolder } from '../common/with-store.js';
 

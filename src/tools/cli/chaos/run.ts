@@ -21,9 +21,8 @@ import {
   tablesOf,
   worstOf,
 } from '../../chaos/index.js';
-import { absolute } from '../common/absolute.js';
 import { certificatesOf } from '../common/certificates-of.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { openTarget, writeText } from '../object/target-file.js';
 import type { Style } from '../text/style.js';

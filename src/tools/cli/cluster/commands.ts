@@ -1,6 +1,6 @@
 /** The commands `themis cluster ...` as data. */
 
-import { eventLevels } from '../../../runtime/events/index.js';
+import { eventLevels } from '../../../runtime/base/index.js';
 import type { Command, CommandArgument } from '../common/command.js';
 import { command, type Declared, storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';

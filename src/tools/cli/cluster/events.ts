@@ -1,6 +1,10 @@
 /** themis cluster events: the recent events of all nodes that answer, or of an embedded store. */
-import { isoTimeOf, usageError } from '../../../runtime/base/index.js';
-import type { EventLevel, ThemisEvent } from '../../../runtime/events/index.js';
+import {
+  type EventLevel,
+  isoTimeOf,
+  type ThemisEvent,
+  usageError,
+} from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { queryStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';

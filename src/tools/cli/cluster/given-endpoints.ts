@@ -5,8 +5,7 @@ import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/r
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { runTimers, within } from '../../../runtime/io/index.js';
-import { absolute } from '../common/absolute.js';
-import type { CommandContext } from '../common/command.js';
+import { absolute, type CommandContext } from '../common/command.js';
 import { membershipIn, settingsPath } from '../node/last-settings.js';
 
 interface EndpointAnswer {

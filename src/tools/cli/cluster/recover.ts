@@ -2,15 +2,12 @@
 
 import { planRecovery, type RecoveryPlan, recoverCluster } from '../../../cluster/member/index.js';
 import { nodeMachine } from '../../../cluster/replica/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { countText, escapedLine, plural, ThemisError } from '../../../runtime/base/index.js';
 import { acceptsConnections } from '../../../runtime/io/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { storeFolder, throwIfAborted } from '../common/with-store.js';
-import { escapedLine } from '../text/escapes.js';
 import { renderTable } from '../text/table.js';
-import { countText, plural } from '../text/units-text.js';
 
 /** Connect timeout for probing a node that is declared lost, in milliseconds. */
 const probeMs = 2_000;

@@ -1,7 +1,13 @@
 /** Stores the records of an import in their order, and reports those that it replaces or refuses. */
 import type { UntypedCollection } from '../../../modules/collection/index.js';
-import { codeOf, isThemisError, MiB, ThemisError, toTagged } from '../../../runtime/base/index.js';
-import { plural } from '../text/units-text.js';
+import {
+  codeOf,
+  isThemisError,
+  MiB,
+  plural,
+  ThemisError,
+  toTagged,
+} from '../../../runtime/base/index.js';
 import type { ImportedFields } from './input/field-types.js';
 import { isNullWord, nullAdvice } from './input/null-words.js';
 

@@ -6,7 +6,7 @@
  *   {"id":8,"$expiresMs":1800000000000}            a record that expires
  *   {"$records":2}                                 the last line
  */
-import { isThemisError, ThemisError, usageError } from '../../../runtime/base/index.js';
+import { isThemisError, plural, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { type TextLine, textLines } from '../backup/text-lines.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
@@ -14,7 +14,6 @@ import { countedChunks, transferText } from '../common/transfer.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { withStoreOnDemand } from '../common/with-store.js';
 import { startProgress } from '../text/progress.js';
-import { plural } from '../text/units-text.js';
 import { ImportBatches, type ImportedRecord } from './import-batches.js';
 import {
   checkFirstRecord,

@@ -1,7 +1,6 @@
 /** The choice between mutual TLS and plaintext; there is no default. */
 import { usageError } from '../../../runtime/base/index.js';
-import { absolute } from './absolute.js';
-import type { CommandContext } from './command.js';
+import { absolute, type CommandContext } from './command.js';
 
 /** The folder of `--certs`, or null for `--insecure`. Throws THEMIS_USAGE for none or both. */
 export function certificatesOf(context: CommandContext): string | null {

@@ -1,8 +1,10 @@
 /** The declaration of a command, and the context that it runs in. */
 
+import { isAbsolute, join } from 'node:path';
 import type { ConnectOptions } from '../../../api/client/index.js';
 import type { Themis, Unattached } from '../../../api/database/index.js';
 import type { NodeOptions, RunningNode } from '../../../cluster/member/index.js';
+import { refuseSecretAsPath } from '../../../runtime/base/index.js';
 import type { ThemisOptions } from '../../../runtime/config/index.js';
 import type { FileSystem, Timing } from '../../../runtime/io/index.js';
 import type { Terminal } from '../text/terminal.js';
@@ -103,4 +105,10 @@ export interface CommandEnvironment extends Timing {
   readonly temporaryFolder: string;
   /** The executable and leading arguments that start this command line in a child process. */
   readonly self: readonly [program: string, ...words: string[]];
+}
+
+/** Resolves a path relative to the command's working directory. */
+export function absolute(context: CommandContext, path: string): string {
+  refuseSecretAsPath(path);
+  return isAbsolute(path) ? path : join(context.environment.workingFolder, path);
 }

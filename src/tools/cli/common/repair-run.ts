@@ -6,11 +6,10 @@
  */
 
 import type { Themis } from '../../../api/database/index.js';
-import { untilAborted } from '../../../runtime/base/index.js';
+import { countText, escapedLine, plural, untilAborted } from '../../../runtime/base/index.js';
 import type { RepairJob, RepairRequest } from '../../../storage/blob/index.js';
-import { escapedLine } from '../text/escapes.js';
 import { startProgress } from '../text/progress.js';
-import { bytesText, countText, durationText, plural, throughputText } from '../text/units-text.js';
+import { bytesText, durationText, throughputText } from '../text/units-text.js';
 import type { Answer, CommandContext } from './command.js';
 import { exitCodes } from './exit-codes.js';
 import { namedKey, statOf } from './key-argument.js';

@@ -1,7 +1,6 @@
 /** Sources of values that are too long for memory: a file or stdin, in chunks. */
 import { MiB, untilAborted, usageError } from '../../../runtime/base/index.js';
-import { absolute } from './absolute.js';
-import type { CommandContext } from './command.js';
+import { absolute, type CommandContext } from './command.js';
 import { throwIfAborted } from './with-store.js';
 
 const chunkBytes = 1 * MiB;

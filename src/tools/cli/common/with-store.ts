@@ -11,9 +11,8 @@ import {
 } from '../../../runtime/base/index.js';
 import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
 import { type FileSystem, unlessRefused, withHandle } from '../../../runtime/io/index.js';
-import { absolute } from './absolute.js';
 import { certificatesOf } from './certificates-of.js';
-import type { CommandContext } from './command.js';
+import { absolute, type CommandContext } from './command.js';
 import { engineFlags, engineOptions } from './engine-flags.js';
 import { flagName } from './flag.js';
 import { dirFlag } from './global-flags.js';

@@ -1,8 +1,10 @@
 /** Act 2: a writing process is killed, and every write that it saw acknowledged must be there. */
+
+import { countText, plural } from '../../../runtime/base/index.js';
 import { seededRandom } from '../../../runtime/io/index.js';
 import { demoEngineFlags } from '../common/engine-flags.js';
 import { settingWords } from '../common/settings.js';
-import { countText, durationText, plural } from '../text/units-text.js';
+import { durationText } from '../text/units-text.js';
 import { Child } from './child.js';
 import { onStore, type Scene, say } from './scene.js';
 import { workerCount, workerWrite } from './writer.js';

@@ -4,7 +4,7 @@
  */
 import { join, relative } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { inParallel, must, ThemisError } from '../../../runtime/base/index.js';
+import { countText, inParallel, must, plural, ThemisError } from '../../../runtime/base/index.js';
 import {
   type FileSystem,
   type RandomStream,
@@ -15,7 +15,7 @@ import { portableKernel } from '../../../runtime/kernel/index.js';
 import { tableName, tablesIn } from '../../../storage/tables/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
 import { throwIfAborted } from '../common/with-store.js';
-import { bytesText, countText, durationText, plural } from '../text/units-text.js';
+import { bytesText, durationText } from '../text/units-text.js';
 import { byteValues } from './ledger.js';
 import { now, onStore, type Scene, say, waitFor } from './scene.js';
 

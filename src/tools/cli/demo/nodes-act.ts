@@ -4,9 +4,9 @@
  */
 import { dirname, join } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { harmless, inParallel, isThemisError, must } from '../../../runtime/base/index.js';
+import { harmless, inParallel, isThemisError, must, plural } from '../../../runtime/base/index.js';
 import { withHandle } from '../../../runtime/io/index.js';
-import { durationText, plural } from '../text/units-text.js';
+import { durationText } from '../text/units-text.js';
 import { byteValues, Ledger } from './ledger.js';
 import { NodeProcesses } from './node-processes.js';
 import { now, type Scene, say, waitFor } from './scene.js';

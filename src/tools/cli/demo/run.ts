@@ -7,8 +7,7 @@
 import { dirname, join } from 'node:path';
 import { must, usageError } from '../../../runtime/base/index.js';
 import { type FileSystem, packageFolder } from '../../../runtime/io/index.js';
-import { absolute } from '../common/absolute.js';
-import type { CommandContext } from '../common/command.js';
+import { absolute, type CommandContext } from '../common/command.js';
 import { exitCodeOf, exitCodes } from '../common/exit-codes.js';
 import { renderPairs } from '../text/table.js';
 import { bytesText, durationText } from '../text/units-text.js';

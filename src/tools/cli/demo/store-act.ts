@@ -4,11 +4,11 @@
  */
 import { join } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { inParallel, MiB } from '../../../runtime/base/index.js';
+import { countText, inParallel, MiB, plural } from '../../../runtime/base/index.js';
 import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import { readWholeFile } from '../common/read-file.js';
 import { LatencyRecorder } from '../text/latency.js';
-import { bytesText, countText, durationText, plural, rateText } from '../text/units-text.js';
+import { bytesText, durationText, rateText } from '../text/units-text.js';
 import { byteValues } from './ledger.js';
 import { now, type Scene, say } from './scene.js';
 

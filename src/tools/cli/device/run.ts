@@ -1,17 +1,15 @@
 /** themis device list, add, replace and remove. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { must, ThemisError, usageError } from '../../../runtime/base/index.js';
+import { must, plural, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { redundancyOf } from '../../../runtime/config/index.js';
 import { codeOfRedundancy } from '../../../storage/blob/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { repairAnswer, runRepair } from '../common/repair-run.js';
 import { queryStore, withStore } from '../common/with-store.js';
 import { deviceTable, sharedDriveText, surveyed } from '../text/device-text.js';
 import { wrap } from '../text/text-width.js';
-import { plural } from '../text/units-text.js';
 
 const noteWidthMax = 100;
 

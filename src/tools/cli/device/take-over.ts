@@ -1,8 +1,7 @@
 /** themis device take-over */
 import { pinnedIn } from '../../../runtime/io/index.js';
 import { takeOverFolder } from '../../../store/core/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { storeFolder } from '../common/with-store.js';
 

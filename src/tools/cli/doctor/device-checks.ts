@@ -5,7 +5,7 @@
  * A fragment with a damaged header goes unnoticed here, because nothing else records its position.
  * A scrub detects it, by comparing with the manifests.
  */
-import { codeOf, messageOf } from '../../../runtime/base/index.js';
+import { codeOf, countText, messageOf, plural } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
@@ -15,7 +15,7 @@ import {
   recognizeFolder,
   whyNotOwn,
 } from '../../../storage/device/index.js';
-import { bytesText, countText, plural } from '../text/units-text.js';
+import { bytesText } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
 
 export interface DeviceCheck {

@@ -21,7 +21,7 @@ import {
   surveyReplicas,
 } from '../../../cluster/member/index.js';
 import { readNodeFile, shardFolder } from '../../../cluster/replica/index.js';
-import { codeOf, messageOf, must } from '../../../runtime/base/index.js';
+import { codeOf, countText, messageOf, must, plural } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   alignedBytes,
@@ -52,7 +52,7 @@ import {
 } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
 import { kindOfFolder } from '../common/with-store.js';
-import { bytesText, countText, plural } from '../text/units-text.js';
+import { bytesText } from '../text/units-text.js';
 import { checkDevices } from './device-checks.js';
 import { type Finding, fail, good, warn } from './finding.js';
 

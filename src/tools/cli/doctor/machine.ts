@@ -1,6 +1,6 @@
 /** The doctor's machine checks: Node.js, processors, memory, thread pool, kernel. */
 import { availableParallelism } from 'node:os';
-import { GiB } from '../../../runtime/base/index.js';
+import { GiB, plural } from '../../../runtime/base/index.js';
 import { memoryBytes } from '../../../runtime/config/index.js';
 import {
   howToBuild,
@@ -9,7 +9,7 @@ import {
   loadKernel,
 } from '../../../runtime/kernel/index.js';
 import type { CommandContext } from '../common/command.js';
-import { bytesText, plural } from '../text/units-text.js';
+import { bytesText } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
 
 const memoryBytesWarn = 1 * GiB;

@@ -1,7 +1,6 @@
 /** themis doctor: findings about the machine and, with --dir, about a store. */
 
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { kindOfFolder, throwIfAborted } from '../common/with-store.js';
 import { escapedText } from '../text/escapes.js';

@@ -1,7 +1,7 @@
 /** Flags of a node, including the engine options that a cluster lets each node choose. */
 
+import { eventLevels } from '../../../runtime/base/index.js';
 import { limits, nodeOptionNames, optionTable } from '../../../runtime/config/index.js';
-import { eventLevels } from '../../../runtime/events/index.js';
 import { flagOf } from '../common/engine-flags.js';
 import type { Flag } from '../common/flag.js';
 import { insecureFlag } from '../common/shared-flags.js';

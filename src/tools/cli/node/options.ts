@@ -4,9 +4,8 @@ import type { NodeOptions, NodeStoreOptions } from '../../../cluster/member/inde
 import { hostPortOf, usageError } from '../../../runtime/base/index.js';
 import { archiveOptionNames, isUrl } from '../../../runtime/config/index.js';
 import { nodeFileName } from '../../../store/core/index.js';
-import { absolute } from '../common/absolute.js';
 import { certificatesOf } from '../common/certificates-of.js';
-import type { CommandContext } from '../common/command.js';
+import { absolute, type CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
 import { storeFolder } from '../common/with-store.js';
 import { failoverOptions } from './failover-flags.js';

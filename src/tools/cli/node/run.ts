@@ -9,9 +9,16 @@
 import { adminApis, nodePages } from '../../../api/server/index.js';
 import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/member/index.js';
 import type { CallFailure } from '../../../network/frames/index.js';
-import { harmless, hostPortOf, messageOf, must } from '../../../runtime/base/index.js';
+import {
+  type EventLevel,
+  harmless,
+  hostPortOf,
+  messageOf,
+  must,
+  type ThemisEvent,
+} from '../../../runtime/base/index.js';
 import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
-import { type EventLevel, isAtLeast, type ThemisEvent } from '../../../runtime/events/index.js';
+import { isAtLeast } from '../../../runtime/events/index.js';
 import {
   alignedTimers,
   type HttpServer,

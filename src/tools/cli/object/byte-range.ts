@@ -5,8 +5,7 @@
  *   1024-    from there to the end
  *   -512     the last 512 bytes
  */
-import { type ThemisError, usageError } from '../../../runtime/base/index.js';
-import { countText } from '../text/units-text.js';
+import { countText, type ThemisError, usageError } from '../../../runtime/base/index.js';
 
 export interface ByteSpan {
   readonly start: number;

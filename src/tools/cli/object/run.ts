@@ -1,10 +1,9 @@
 /** themis object put, get, list and stat. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { usageError } from '../../../runtime/base/index.js';
+import { countText, plural, usageError } from '../../../runtime/base/index.js';
 import type { ValueStat } from '../../../store/contract/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { encodeBytes } from '../common/encoding.js';
 import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.js';
 import { listEntries, rangeOf } from '../common/key-range.js';
@@ -14,7 +13,7 @@ import { fileSource, stdinSource } from '../common/value-source.js';
 import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
 import { renderPairs } from '../text/table.js';
 import { fit, pad, printable } from '../text/text-width.js';
-import { bytesText, countText, durationText, plural, throughputText } from '../text/units-text.js';
+import { bytesText, durationText, throughputText } from '../text/units-text.js';
 import { byteSpan } from './byte-range.js';
 import { openTarget } from './target-file.js';
 

@@ -1,9 +1,8 @@
 /** themis saga list, show and resume. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { escapedLine, ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { queryStore, withStore } from '../common/with-store.js';
-import { escapedLine } from '../text/escapes.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'SAGA', 'STATE', 'STEP', 'BEGUN'];

@@ -1,9 +1,11 @@
 /** themis capacity: growth, limits, and a plan for a stated load. */
+
+import { countText, plural } from '../../../runtime/base/index.js';
 import { type CapacityReport, capacityOf } from '../../../runtime/slo/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 import { printable } from '../text/text-width.js';
-import { bytesText, countText, durationText, plural, spanText } from '../text/units-text.js';
+import { bytesText, durationText, spanText } from '../text/units-text.js';
 import { withObserved } from './observed.js';
 
 const limitNames = {

@@ -1,8 +1,10 @@
 /** A report of the objectives for people. */
+
+import { countText, plural } from '../../../runtime/base/index.js';
 import { boundsMs, type SloReport } from '../../../runtime/slo/index.js';
 import { renderTable } from '../text/table.js';
 import { printable } from '../text/text-width.js';
-import { countText, durationText, plural, spanText } from '../text/units-text.js';
+import { durationText, spanText } from '../text/units-text.js';
 
 /** Maximum alerts listed; an outage of 64 shards raises 128. */
 const alertsShownMax = 12;

@@ -3,8 +3,7 @@
 import { join } from 'node:path';
 import { coded, makeWithParents } from '../../../runtime/io/index.js';
 import { type SloReport, sloOf } from '../../../runtime/slo/index.js';
-import { absolute } from '../common/absolute.js';
-import type { Answer, CommandContext } from '../common/command.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { writeText } from '../object/target-file.js';
 import { withObserved } from './observed.js';

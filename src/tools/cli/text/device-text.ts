@@ -1,14 +1,12 @@
 /** Devices of large values, in words and tables. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { must } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
-import { unlessRejected } from '../../../runtime/io/index.js';
+import { countText, escapedLine, must, plural } from '../../../runtime/base/index.js';
+import { type FileSystem, unlessRejected } from '../../../runtime/io/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
-import { escapedLine } from './escapes.js';
 import type { Style } from './style.js';
 import { renderTable } from './table.js';
-import { bytesText, countText, plural } from './units-text.js';
+import { bytesText } from './units-text.js';
 
 const tones = { healthy: 'good', degraded: 'warn', rebuilding: 'warn', failed: 'bad' } as const;
 

@@ -5,8 +5,6 @@
 import { escapedCharacter as escaped, steeringCharacters } from '../../../runtime/base/index.js';
 import { styleSequences } from './style.js';
 
-export { escapedLine } from '../../../runtime/base/index.js';
-
 const inText = new RegExp(`(?![\\n\\t])${steeringCharacters}`, 'gu');
 const stylesOrSteering = new RegExp(
   `(${styleSequences.map((one) => one.replace('[', '\\[')).join('|')})|${inText.source}`,

@@ -1,5 +1,5 @@
 /** Aligned columns for terminals. Cells are escaped and never cut; no line ends in spaces. */
-import { escapedLine } from './escapes.js';
+import { escapedLine } from '../../../runtime/base/index.js';
 import { pad, textWidth, wrap } from './text-width.js';
 
 const gap = '  ';

@@ -1,8 +1,6 @@
 /** Numbers for people: bytes, durations, rates and counts. */
 import { countText, GiB, KiB, MiB } from '../../../runtime/base/index.js';
 
-export { countText, plural } from '../../../runtime/base/index.js';
-
 /** `512 B`, `1.5 KiB`, `12 MiB`, `1.2 GiB`. */
 export function bytesText(bytes: number): string {
   if (bytes < KiB) return `${Math.round(bytes)} B`;

@@ -1,7 +1,7 @@
 /** The store or cluster that a console shows. */
 import type { Themis } from '../../../api/database/index.js';
 import type { Confinement, Role } from '../../../network/security/index.js';
-import type { ThemisEvent } from '../../../runtime/events/index.js';
+import type { ThemisEvent } from '../../../runtime/base/index.js';
 import type { Health } from '../../../store/contract/index.js';
 import type { NodeAction, ShardAction } from '../model.js';
 

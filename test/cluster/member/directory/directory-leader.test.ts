@@ -7,7 +7,7 @@ import type { Gossip } from '../../../../src/cluster/member/directory/gossip.js'
 import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
 import type { NodeEnvironment } from '../../../../src/cluster/member/node-links.js';
 import type { NodeEngine } from '../../../../src/cluster/replica/index.js';
-import { metadataStoreOn } from '../../../../src/cluster/replica/metadata-port.js';
+import { metadataStoreOn } from '../../../../src/cluster/replica/node-engine.js';
 import {
   ClusterDirectory,
   featureLevel,

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
 import { NodeSlots } from '../../../../src/cluster/member/directory/node-slots.js';
 import type { NodeEngine } from '../../../../src/cluster/replica/index.js';
-import { metadataStoreOn } from '../../../../src/cluster/replica/metadata-port.js';
+import { metadataStoreOn } from '../../../../src/cluster/replica/node-engine.js';
 import type { ShardLeader } from '../../../../src/cluster/router/index.js';
 import {
   beginMove,

@@ -7,8 +7,7 @@ import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import type { RepairJob } from '../../../../src/storage/blob/index.js';
-import type { RepairRequest } from '../../../../src/store/contract/status.js';
+import type { RepairJob, RepairRequest } from '../../../../src/storage/blob/index.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { pass } from '../../../fixtures/virtual-runtime.js';

@@ -1,6 +1,6 @@
 /** Nodes, replicas, activities and events, as several views show them. */
 import type { VNode } from 'preact';
-import type { ThemisEvent } from '../../../../runtime/events/index.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.js';
 import type {
   Activity,
   GroupHealth,

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import type { ThemisEvent } from '../../../../runtime/events/index.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.js';
 import type { UsageHistory, UsagePoint } from '../../../../runtime/slo/index.js';
 import { el } from './elements.js';
 import { amount, moment } from './format.js';

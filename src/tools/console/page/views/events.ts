@@ -1,7 +1,7 @@
 /** The store's recent events, and the actions of this console. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ThemisEvent } from '../../../../runtime/events/index.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.js';
 import { useView } from '../parts/api.js';
 import { eventTable } from '../parts/cluster-parts.js';
 import { badge, choice, el, empty, jobTones, loaded, panel, table } from '../parts/elements.js';

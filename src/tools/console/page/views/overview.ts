@@ -1,7 +1,7 @@
 /** The first view: load, plots, nodes by zone, budgets, hot shards and the newest events. */
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ThemisEvent } from '../../../../runtime/events/index.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.js';
 import type { CapacityReport, SloReport, UsageHistory } from '../../../../runtime/slo/index.js';
 import type { ApplicationHealth, Health, NodeHealth } from '../../../../store/contract/index.js';
 import { useView } from '../parts/api.js';
