@@ -132,7 +132,7 @@ export class Transaction<K = string, V = string> {
   }
 
   get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {
-    if (options !== undefined || !this.#run.writes.isIdle || this.#isDeferred) {
+    if (options !== undefined || !this.#run.writes.isIdle || this.#isDeferred()) {
       return this.#read([key], options, (keys, own) => this.#get(keys[0] as K, own));
     }
     const near = this.#near(key, options);
@@ -298,7 +298,7 @@ export class Transaction<K = string, V = string> {
     } catch (error) {
       return this.#resuming(Promise.reject(error));
     }
-    const isDeferred = this.#isDeferred;
+    const isDeferred = this.#isDeferred();
     if (this.#run.writes.isIdle && !isDeferred) return this.#resuming(read(keys, given));
     const { order } = this.#run.writes;
     const names = this.#namesOf(keys, options);
@@ -314,7 +314,7 @@ export class Transaction<K = string, V = string> {
   }
 
   /** A sublevel defers its reads until its postopen hook has run, and later writes must not overtake them. */
-  get #isDeferred(): boolean {
+  #isDeferred(): boolean {
     return this.#level.status === 'opening';
   }
 
@@ -479,11 +479,11 @@ export class Transaction<K = string, V = string> {
   #scanning<T extends NearOptions>(given: T): T {
     const options = callOptions.newestScan.check(given) as T;
     const { order } = this.#run.writes;
-    if (order.isIdle && !this.#isDeferred) return this.#with(options);
+    if (order.isIdle && !this.#isDeferred()) return this.#with(options);
     let range: KeyRange | undefined;
     const opening = order.run('read', 'all', async () => {
       // After this await the level has called `iterate`, unless it refused the options.
-      await (this.#isDeferred && this.#level.open({ passive: true }));
+      await (this.#isDeferred() && this.#level.open({ passive: true }));
       return range && this.#attempt.iterate(range);
     });
     opening.catch(harmless('the iterator gets the error'));

@@ -148,7 +148,7 @@ export class CallbackScope {
    * Callbacks often leave their last puts unawaited, and must not lose their tick for that.
    */
   whenContinued(): Promise<void> | null {
-    const mayContinue = this.#hasBranched || this.#isReading;
+    const mayContinue = this.#hasBranched || this.#isReading();
     this.#hasBranched = false;
     if (this.#pendingCalls === 0) return mayContinue ? new Promise(atEndOfTick) : null;
     this.#onNoCalls ??= new Waiters();
@@ -156,7 +156,7 @@ export class CallbackScope {
     return mayContinue ? settled.then(() => new Promise<void>(atEndOfTick)) : settled;
   }
 
-  get #isReading(): boolean {
+  #isReading(): boolean {
     return this.#pendingCalls > this.#lastWrites;
   }
 
@@ -259,7 +259,7 @@ export class CallbackScope {
   }
 
   #beginCall(call: 'read' | 'write'): void {
-    this.#hasBranched ||= this.#isReading;
+    this.#hasBranched ||= this.#isReading();
     this.#pendingCalls++;
     this.#lastWrites = call === 'write' ? this.#lastWrites + 1 : 0;
   }

@@ -76,26 +76,26 @@ export class CursorReader {
 
   /** True if `take` may follow; otherwise only `next` can answer. */
   fillForNext(): boolean {
-    return this.#fillNow(1, this.#nextSize, 0);
+    return this.#fillNow(1, this.#nextSize(), 0);
   }
 
   /** Null unless `takeAll` may follow. The caller answers after the promise. */
   fillWithAll(): Promise<void> | null {
     // With a limit of 0 the cursor stays unread, so its close must be awaited.
-    const reads = this.#wanted > 0 ? this.#immediate : undefined;
+    const reads = this.#wanted > 0 ? this.#immediate() : undefined;
     if (reads === undefined || !this.#fillNow(this.#wanted, prefetch, unpausedSlices)) return null;
     return reads.pause() ?? noPause;
   }
 
   /** The next item of the cache; undefined at the end. Throws LEVEL_DECODE_ERROR. */
   take(): unknown {
-    if (this.#cached === 0) return undefined;
+    if (this.#cached() === 0) return undefined;
     this.#wanted--;
     return this.#decoded(this.#cache[this.#at++] as CachedEntry);
   }
 
   /** Up to `count` items of the cache. Throws LEVEL_DECODE_ERROR. */
-  takeAll(count = this.#cached): unknown[] {
+  takeAll(count = this.#cached()): unknown[] {
     const isAll = this.#at === 0 && count >= this.#cache.length;
     const items: unknown[] = isAll ? this.#cache : this.#cache.slice(this.#at, this.#at + count);
     if (isAll) this.#cache = [];
@@ -106,7 +106,7 @@ export class CursorReader {
   }
 
   async next(): Promise<unknown> {
-    const size = this.#nextSize;
+    const size = this.#nextSize();
     if (!this.#fillNow(1, size, 0)) await this.#fill(1, size);
     return this.take();
   }
@@ -123,7 +123,7 @@ export class CursorReader {
   async all(): Promise<unknown[]> {
     const all: unknown[] = [];
     do all.push(...(await this.page(prefetch)));
-    while (this.#cached > 0 || this.#lacks(1));
+    while (this.#cached() > 0 || this.#lacks(1));
     return all;
   }
 
@@ -153,37 +153,37 @@ export class CursorReader {
     return this.#hasFetched ? closing : closing.then(() => this.#calls.store.pins.nextTurn());
   }
 
-  get #cached(): number {
+  #cached(): number {
     return this.#cache.length - this.#at;
   }
 
   /** Immediate reads have no expiry times, and a signal that fires after the call must stop it. */
-  get #immediate(): ImmediateReads | undefined {
+  #immediate(): ImmediateReads | undefined {
     const { hasExpiries, signal } = this.#scan;
     return hasExpiries || signal !== undefined ? undefined : this.#cursor.immediate;
   }
 
   /** The entries that `next` reads ahead. Without a limit often only one entry is wanted. */
-  get #nextSize(): number {
+  #nextSize(): number {
     return this.#isFirst && this.#wanted === Number.POSITIVE_INFINITY ? 1 : prefetch;
   }
 
   /** Whether the cursor must be read for `count` entries. An expired one returns none of its cache. */
   #lacks(count: number): boolean {
-    const cached = this.#cached;
+    const cached = this.#cached();
     if (cached > 0 && this.#cursor.hasExpired) return true;
     return !this.#isDone && cached < Math.min(count, this.#wanted);
   }
 
   /** The entries that one read for `count` of them asks for: at most `size`. */
   #readSize(count: number, size: number): number {
-    return Math.min(size, Math.min(Math.max(count, size), this.#wanted) - this.#cached);
+    return Math.min(size, Math.min(Math.max(count, size), this.#wanted) - this.#cached());
   }
 
   /** Reads from memory. True if the cache has `count` entries or the last, and their values. */
   #fillNow(count: number, size: number, unpaused: number): boolean {
     if (this.#lacks(count)) {
-      const reads = this.#immediate;
+      const reads = this.#immediate();
       if (reads === undefined || (unpaused === 0 && reads.mustPause)) return false;
       this.#hasFetched = true;
       const { calls } = this.#calls;
@@ -250,7 +250,7 @@ export class CursorReader {
     if (!this.#scan.hasLargeValues) {
       for (const entry of entries) if (isLarge(entry)) this.#setLarge(entry, undefined);
     }
-    if (this.#cached > 0) for (const entry of entries) this.#cache.push(entry);
+    if (this.#cached() > 0) for (const entry of entries) this.#cache.push(entry);
     else {
       this.#cache = entries;
       this.#at = 0;

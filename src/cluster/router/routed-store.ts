@@ -126,7 +126,7 @@ export class RoutedStore implements DataStore {
   readonly #deps: RoutedStoreDeps;
   readonly #routes = new Map<number, Route>();
   readonly #shards: RoutedShards = {
-    keyShards: () => this.#keyShards,
+    keyShards: () => this.#keyShards(),
     shardOf: (key) => this.shardOf(key),
     routeTo: (shard) => this.routeTo(shard),
     leaderOf: (shard) => this.routeTo(shard).leader,
@@ -240,7 +240,7 @@ export class RoutedStore implements DataStore {
   /** Only for an embedded cluster, whose slot map is constant. */
   protected serveEmbedded(): ServedLeaders {
     const leaders = embeddedLeaders({ ...this.#deps, ...this.#shards, own: null });
-    return { ...leaders, queues: this.#runner.queues, slots: this.#slots };
+    return { ...leaders, queues: this.#runner.queues, slots: this.#slots() };
   }
 
   /** Resolves when every shard has a leader. */
@@ -307,7 +307,7 @@ export class RoutedStore implements DataStore {
   }
 
   getEach(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    return readByShard(keys, this.#keyShards, (_, own) => this.getMany(own));
+    return readByShard(keys, this.#keyShards(), (_, own) => this.getMany(own));
   }
 
   async hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
@@ -349,7 +349,7 @@ export class RoutedStore implements DataStore {
   }
 
   get leaders(): ShardLeader[] {
-    return this.#slots.shards.map(this.#shards.leaderOf);
+    return this.#slots().shards.map(this.#shards.leaderOf);
   }
 
   get blobs(): BlobSource {
@@ -381,7 +381,7 @@ export class RoutedStore implements DataStore {
   query(query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
     if (!isJoinQuery(query)) return false;
     if (this.#deps.form === 'client') return this.#joins.query(query, visitor);
-    const { only } = this.#slots;
+    const { only } = this.#slots();
     if (only === null) return false;
     const confirmed = this.routeTo(only).leader.current?.query?.(query, visitor);
     return (
@@ -402,13 +402,13 @@ export class RoutedStore implements DataStore {
   }
 
   async writeFloor(value: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void> {
-    const slots = this.#slots;
+    const slots = this.#slots();
     const operations = [{ type: 'put', key: versionFloorKey, value }] as const;
     await Promise.all(
       slots.shards.map(writeAt ?? ((at) => this.routeTo(at).writer.write(operations))),
     );
     // After a split, a shard's write may have gone to the other shard: repeat them all.
-    if (this.#slots !== slots) await this.writeFloor(value, writeAt);
+    if (this.#slots() !== slots) await this.writeFloor(value, writeAt);
   }
 
   /** Returns the large values that no shard references. */
@@ -427,10 +427,10 @@ export class RoutedStore implements DataStore {
 
   /** Waits for the outcome of all writes. Unlike `close`, it lets each write wait for a leader. */
   async drain(): Promise<void> {
-    const slots = this.#slots;
+    const slots = this.#slots();
     await this.#writer.close();
     await Promise.all(Array.from(this.#routes.values(), ({ writer }) => writer.whenEnded()));
-    if (this.#slots !== slots) await this.drain();
+    if (this.#slots() !== slots) await this.drain();
   }
 
   /** Waits for the answers to pending writes at shards that have a leader; rejects the others. */
@@ -462,7 +462,7 @@ export class RoutedStore implements DataStore {
         this.#fitsSession(all) ? null : this.#writeAcross(all, this.#batches.called()),
       blobs: this.#values,
       timers: this.#deps.timers,
-      inlineBytesMax: this.#inlineBytesMax,
+      inlineBytesMax: this.#inlineBytesMax(),
       rejected: () => undefined,
     });
   }
@@ -495,7 +495,7 @@ export class RoutedStore implements DataStore {
   }
 
   readonly #sendSteps: SendSteps = (steps, { wantsVersion = false, sending }) => {
-    const isLong = steps.length > limits.commandStepsMax || stepBytes(steps) > this.#inlineBytesMax;
+    const isLong = steps.length > limits.commandStepsMax || stepBytes(steps) > this.#inlineBytesMax();
     if (isLong || this.#deps.isUpgraded?.() === false) return null;
     return this.#followed.call(async () => {
       const [shard, other] = this.#shardsOf(steps);
@@ -505,7 +505,7 @@ export class RoutedStore implements DataStore {
   };
 
   #shardsOf(operations: readonly { readonly key: Uint8Array }[]): ReadonlySet<number> {
-    const { only } = this.#slots;
+    const { only } = this.#slots();
     if (only !== null) return new Set([only]);
     return new Set(operations.map(({ key }) => this.shardOf(key)));
   }
@@ -534,8 +534,8 @@ export class RoutedStore implements DataStore {
   /** Waits for the outcome of the sent writes of these keys, because a commit bypasses sessions. */
   async #flush(keys: readonly Uint8Array[], isMoved = false): Promise<void> {
     // A new slot map hands the writes of a session over to other shards.
-    for (let slots: SlotMap | null = null; slots !== this.#slots;) {
-      slots = this.#slots;
+    for (let slots: SlotMap | null = null; slots !== this.#slots();) {
+      slots = this.#slots();
       const shards = new Set(keys.map((key) => this.shardOf(key)));
       await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
       // A moved write would wait for its own latch.
@@ -573,16 +573,16 @@ export class RoutedStore implements DataStore {
     return route;
   }
 
-  get #inlineBytesMax(): number {
+  #inlineBytesMax(): number {
     return this.#deps.inlineBytesMax ?? limits.clusterInlineBytesMax;
   }
 
-  get #slots(): SlotMap {
+  #slots(): SlotMap {
     return this.#followed.current;
   }
 
-  get #keyShards(): KeyShards {
-    const slots = this.#slots;
+  #keyShards(): KeyShards {
+    const slots = this.#slots();
     if (this.#cachedKeyShards?.slots !== slots) {
       this.#cachedKeyShards = new KeyShards(slots, this.#deps.kernel);
     }
@@ -590,7 +590,7 @@ export class RoutedStore implements DataStore {
   }
 
   shardOf(key: Uint8Array): number {
-    return this.#keyShards.shardOf(key);
+    return this.#keyShards().shardOf(key);
   }
 }
 

@@ -136,7 +136,7 @@ export class Connection {
         checkForm(arrived);
         this.#waiting.push(arrived);
       }
-      while (this.#mayTake && this.#waiting.length > 0) {
+      while (this.#mayTake() && this.#waiting.length > 0) {
         this.#takeFrame(this.#waiting.shift() as Buffer);
       }
     } catch (error) {
@@ -145,13 +145,13 @@ export class Connection {
     }
   }
 
-  get #mayTake(): boolean {
+  #mayTake(): boolean {
     return this.#messagesLeft > 0 && this.#error === null;
   }
 
   #takeFrame(frame: Buffer): void {
     let at = 0;
-    while (at < frame.length && this.#mayTake) {
+    while (at < frame.length && this.#mayTake()) {
       if (--this.#messagesLeft === 0) this.#timers.defer(this.#nextTurn);
       const start = at + headBytes;
       const end = start + frame.readUInt32LE(at);

@@ -96,7 +96,7 @@ export class LoadLimit {
     this.#judgedAnswers = this.#own.answers;
     const { clock, all, refusals } = this.#deps;
     const nowMs = clock.monotonicMs();
-    const longMs = this.#longMs;
+    const longMs = this.#longMs();
     all.advance(nowMs, longMs);
     if (this.#own.advance(nowMs, longMs)) this.#adjust(nowMs);
     if (this.#overload === null || this.#own.open < callsMaxOf(this.#overload)) return null;
@@ -128,7 +128,7 @@ export class LoadLimit {
     if (this.#overload?.probe.answered()) {
       const { probe, calls } = this.#overload;
       // While the capacity sets the limit, that limit corrects a slightly long wait by itself.
-      const expectedMs = calls > probe.depth ? this.#longMs : this.#allowedMs;
+      const expectedMs = calls > probe.depth ? this.#longMs() : this.#allowedMs();
       probe.judge(this.#deps.clock.monotonicMs(), expectedMs);
     }
     if (this.#busyMs === null) return;
@@ -138,11 +138,11 @@ export class LoadLimit {
     this.#busyMs = null;
   }
 
-  get #longMs(): number {
+  #longMs(): number {
     return limits.overloadWaitMs + 2 * this.usualMs;
   }
 
-  get #allowedMs(): number {
+  #allowedMs(): number {
     const extraMs = ordinaryWaits * (this.#ordinaryMs ?? 0) - 2 * this.usualMs;
     const { overloadedWaitMs, overloadedWaitMsMax } = limits;
     return 2 * this.usualMs + Math.min(Math.max(extraMs, overloadedWaitMs), overloadedWaitMsMax);
@@ -179,7 +179,7 @@ export class LoadLimit {
     refusal.catch(harmless('refused callers get it'));
     this.#overload = {
       capacity,
-      calls: Math.ceil(capacity * this.#allowedMs),
+      calls: Math.ceil(capacity * this.#allowedMs()),
       probe: this.#overload?.probe ?? new DepthProbe(),
       refusal,
     };
@@ -309,7 +309,7 @@ export class LoadShare {
   /** Begins a call with arguments of this size. Rejects with THEMIS_OVERLOADED. */
   admit<T>(bytes: number, begin: () => Promise<T>): Promise<T> {
     const load = this.#load;
-    const refusal = this.#isBurst ? null : load.limit.refusal(this.#mayBeRefused);
+    const refusal = this.#isBurst ? null : load.limit.refusal(this.#mayBeRefused());
     if (refusal !== null) {
       load.refused();
       return refusal;
@@ -333,7 +333,7 @@ export class LoadShare {
     return answer;
   }
 
-  get #mayBeRefused(): boolean {
+  #mayBeRefused(): boolean {
     const { clients, ledger, limit: queue } = this.#load;
     if (clients < limits.overloadClientsMin) return false;
     const limit = queue.callsMax;
@@ -393,7 +393,7 @@ export class SilenceWatch {
     const wasBusy = nowMs - this.#lookedMs > 1.5 * limits.leaderSilenceMs;
     this.#lookedMs = nowMs;
     if (this.#queues.every(({ open }) => open === 0)) this.stop();
-    else if (this.#allAnswers !== this.#answers) this.#restart();
+    else if (this.#allAnswers() !== this.#answers) this.#restart();
     else if (!wasBusy || ++this.#busyLooks > busyLooksMax) {
       this.#silentMs += limits.leaderSilenceMs;
       const usualMs = Math.max(...this.#queues.map((queue) => queue.usualMs));
@@ -406,13 +406,13 @@ export class SilenceWatch {
   }
 
   #restart(): void {
-    this.#answers = this.#allAnswers;
+    this.#answers = this.#allAnswers();
     this.#silentMs = 0;
     this.#reportedMs = 0;
     this.#busyLooks = 0;
   }
 
-  get #allAnswers(): number {
+  #allAnswers(): number {
     return this.#queues.reduce((sum, { answers }) => sum + answers, 0);
   }
 }

@@ -120,7 +120,7 @@ export class EntryBlock {
     return this.firstIndex + this.count - 1;
   }
 
-  get #frameView(): DataView {
+  #frameView(): DataView {
     this.#view ??= viewOf(this.frames);
     return this.#view;
   }
@@ -141,7 +141,7 @@ export class EntryBlock {
 
   /** The entries, in order; payloads are views. */
   *entries(): Generator<Entry, void, undefined> {
-    const view = this.#frameView;
+    const view = this.#frameView();
     let chain = this.previousChain;
     let offset = 0;
     for (let i = 0; i < this.count; i++) {
@@ -165,7 +165,7 @@ export class EntryBlock {
    * The entries that open or use a session. Of consecutive entries of one session, only the last.
    */
   sessionEntries(): WriteSessionEntry[] {
-    const view = this.#frameView;
+    const view = this.#frameView();
     const entries: WriteSessionEntry[] = [];
     const newest = { index: 0, kind: entryKinds.command, client: 0, clientSequence: 0 };
     const add = (): void => {
@@ -194,7 +194,7 @@ export class EntryBlock {
 
   /** Whether an entry is of this kind, and its payload passes `test`. Allocates nothing. */
   hasKind(kind: EntryKind, test?: PayloadTest): boolean {
-    const view = this.#frameView;
+    const view = this.#frameView();
     for (let offset = 0; offset < view.byteLength;) {
       const bytes = view.getUint32(offset, true);
       const isOfKind = view.getUint8(offset + at.kind) === kind;
@@ -250,7 +250,7 @@ export class EntryBlock {
   /** Throws THEMIS_MESSAGE_INVALID unless the frames are those that the header names. */
   verify(kernel: Kernel): void {
     const { frames } = this;
-    const view = this.#frameView;
+    const view = this.#frameView();
     let offset = 0;
     let chain = this.previousChain;
     let ballot = this.previousBallot;
@@ -280,7 +280,7 @@ export class EntryBlock {
 
   /** Checks the payloads in `payloadRanges`, which begin at entry `first` of this block. */
   #verifyPayloads(kernel: Kernel, first: number, count: number): void {
-    const view = this.#frameView;
+    const view = this.#frameView();
     kernel.crc32cRanges(this.frames, payloadRanges, count, payloadCrcs);
     for (let i = 0; i < count; i++) {
       const frame = (payloadRanges[2 * i] as number) - frameHeaderBytes;
@@ -292,7 +292,7 @@ export class EntryBlock {
 
   /** Where the frame of `index` ends, with its ballot and chain value. */
   #walk(index: number): { offset: number; ballot: Ballot; chain: number } {
-    const view = this.#frameView;
+    const view = this.#frameView();
     let offset = 0;
     let ballot = this.previousBallot;
     let chain = this.previousChain;

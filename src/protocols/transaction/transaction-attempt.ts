@@ -65,7 +65,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     this.#shards = shards;
     this.#deps = options;
     // Begins at the shards of the last attempt: joining them later could conflict every time.
-    if (this.#isSerializable && options.heldRanges.size === 0) return;
+    if (this.#isSerializable() && options.heldRanges.size === 0) return;
     for (const shard of options.shardsBefore) void this.#begin(shard);
   }
 
@@ -186,7 +186,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     this.#onVersion = onVersion;
     this.committed = operations;
     if (Number.isFinite(this.firstExpiryMs) && operations.length > 0) {
-      const guarded = this.#isSerializable ? this.#begun : [writtenKeys(operations)];
+      const guarded = this.#isSerializable() ? this.#begun : [writtenKeys(operations)];
       this.#deadlines = this.deadlines(guarded, this.#deps, this.#shards);
     }
     return this.#shards.several === undefined && operations.length > 0
@@ -204,7 +204,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const readElsewhere = readOnly.filter(({ isEmpty }) => !isEmpty);
     const [first] = written;
     if (first === undefined) await this.#confirm(readOnly);
-    else if (this.#isSerializable && readElsewhere.length > 0) {
+    else if (this.#isSerializable() && readElsewhere.length > 0) {
       await this.#commitOver(written, readElsewhere);
     } else {
       if (readElsewhere.length > 0) await this.#confirm(readElsewhere);
@@ -221,7 +221,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   async #commitWithin(number: number, operations: readonly TransactionOperation[]): Promise<void> {
     const begun = this.#begin(number);
     const reads = begun instanceof Promise ? await begun : begun;
-    const guarded = this.#isSerializable ? reads : writtenKeys(operations);
+    const guarded = this.#isSerializable() ? reads : writtenKeys(operations);
     let isProposed = false;
     try {
       const check = () => {
@@ -262,7 +262,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const deps = { several, options: { check }, check: this.#checkGuarded, tickets, graceMs };
     const parts = Array.from(written, ([number, operations]) => {
       const begun = must(this.#begunAt(number), 'the attempt began there');
-      return new LocalPart(begun, operations, this.#isSerializable ? begun : null, deps);
+      return new LocalPart(begun, operations, this.#isSerializable() ? begun : null, deps);
     });
     parts.sort((a, b) => a.number - b.number);
     for (const begun of readOnly) parts.push(new LocalPart(begun, [], begun, deps));
@@ -297,14 +297,14 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     if (beforeMs !== undefined && beforeMs <= begun.shard.wallMs) throw this.#conflicted();
   };
 
-  get #isSerializable(): boolean {
+  #isSerializable(): boolean {
     return this.#deps.protocol.isolation === 'serializable';
   }
 
   /** Confirms that the reads of these shards are committed and of one instant. */
   async #confirm(begun: readonly ShardReads[]): Promise<void> {
     // Under snapshot isolation, each read was already checked for that.
-    if (this.#isSerializable && begun.length > 1) this.#checkTogether(begun);
+    if (this.#isSerializable() && begun.length > 1) this.#checkTogether(begun);
     await this.#read(() => Promise.all(begun.map((reads) => reads.confirm())));
     for (const reads of begun) this.#checkUnchanged(reads, { keys: [], spans: [] });
   }

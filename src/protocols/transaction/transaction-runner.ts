@@ -68,7 +68,7 @@ export class TransactionRunner implements Transactions {
   }
 
   run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
-    if (this.#isFull) return Promise.reject(overloaded(this.#unfinished));
+    if (this.#isFull()) return Promise.reject(overloaded(this.#unfinished));
     return this.#runAttempts(work, budget, this.#enter(), null);
   }
 
@@ -130,7 +130,7 @@ export class TransactionRunner implements Transactions {
     this.#callbacks.interrupt(error);
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return this.#unfinished >= limits.transactionsAtOnce + limits.transactionsWaitingMax;
   }
 

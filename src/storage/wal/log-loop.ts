@@ -92,7 +92,7 @@ export class LogLoop {
 
   /** Whether the producer published something that is not written yet. */
   get waiting(): boolean {
-    return this.#published !== this.#consumed;
+    return this.#published() !== this.#consumed();
   }
 
   /** Writes one batch. On a fatal error, marks the log as failed and rethrows. */
@@ -100,9 +100,9 @@ export class LogLoop {
     if (!this.waiting) return idle;
     try {
       this.reclaim();
-      const published = this.#published;
-      if (published === this.#consumed) return idle;
-      const start = this.#ring.settle(this.#consumed);
+      const published = this.#published();
+      if (published === this.#consumed()) return idle;
+      const start = this.#ring.settle(this.#consumed());
       if (start !== published) return this.#writeFrom(start, this.#monotonicMs());
       this.#publish(start);
       return idle;
@@ -136,14 +136,14 @@ export class LogLoop {
   checkInvariants(): void {
     this.#writer.checkInvariants();
     if (this.#unwrittenEnd === null) return;
-    const units = unitsBetween(this.#consumed, this.#unwrittenEnd);
-    const publishedUnits = unitsBetween(this.#consumed, this.#published);
+    const units = unitsBetween(this.#consumed(), this.#unwrittenEnd);
+    const publishedUnits = unitsBetween(this.#consumed(), this.#published());
     assert(units > 0 && units <= publishedUnits, 'a failed batch is published and not durable');
   }
 
   /** Seals the event loop's failed batch again, because a retry must write the same bytes. */
   #takeOver(failure: Error): void {
-    const start = this.#ring.settle(this.#consumed);
+    const start = this.#ring.settle(this.#consumed());
     const end = this.#ring.next(start);
     const offset = this.#ring.offsetOf(start);
     const bytes = unitsBetween(start, end) * unitBytes;
@@ -265,7 +265,7 @@ export class LogLoop {
   /** Adds the published records from `start` on that are contiguous and fit; returns their end. */
   #fillBatch(start: number): number {
     const ring = this.#ring;
-    const published = this.#published;
+    const published = this.#published();
     const unitsMax = Math.min(this.#unitsMax, this.#writer.room / unitBytes);
     let end = ring.next(start);
     for (let records = 1; end !== published && records < limits.batchRecordsMax; records++) {
@@ -279,11 +279,11 @@ export class LogLoop {
     return end;
   }
 
-  get #consumed(): number {
+  #consumed(): number {
     return Atomics.load(this.#control, logWords.durable) >>> 0;
   }
 
-  get #published(): number {
+  #published(): number {
     return Atomics.load(this.#control, logWords.published) >>> 0;
   }
 }

@@ -168,16 +168,16 @@ export class Log {
 
   /** At least `deletesOnly` while the state waits for space. */
   get spaceLevel(): SpaceLevel {
-    const level = (this.#refusal & refusalBits.level) as SpaceLevel;
+    const level = (this.#refusal() & refusalBits.level) as SpaceLevel;
     return levelWithState(level, this.isStateFull());
   }
 
   /** See SpacePlan.shedsLog. */
   get mustShed(): boolean {
-    return (this.#refusal & refusalBits.shedsLog) !== 0;
+    return (this.#refusal() & refusalBits.shedsLog) !== 0;
   }
 
-  get #refusal(): number {
+  #refusal(): number {
     return Atomics.load(this.#control, logWords.refusal);
   }
 
@@ -239,7 +239,7 @@ export class Log {
   }
 
   #checkRefusal(isDelete: boolean): void {
-    const refusal = this.#refusal;
+    const refusal = this.#refusal();
     if (!isDelete && this.isStateFull()) throw fullError();
     const level = refusal & refusalBits.level;
     if (level > spaceLevels.ok) this.#fullListener?.();
@@ -395,7 +395,7 @@ export class Log {
    */
   async close(): Promise<void> {
     // Surfaces a failure that no watch has seen.
-    if (this.#hasFailed) this.#fail();
+    if (this.#hasFailed()) this.#fail();
     try {
       if (!this.#ended) await this.#stop();
       else await this.#failing;
@@ -432,7 +432,7 @@ export class Log {
   #writeInline(): boolean {
     // A running watch waits for the log thread's signal.
     if (this.#loneAppends < loneAppendsMin || this.#watching) return false;
-    if (this.#inline === undefined || this.#hasFailed) return false;
+    if (this.#inline === undefined || this.#hasFailed()) return false;
     if (!this.#inline.write(this.#ring.head)) return false;
     this.#unpublished = 0;
     return true;
@@ -462,11 +462,11 @@ export class Log {
   #report(): void {
     this.#settle();
     if (this.#inFlight.size > 0 && this.spaceLevel === spaceLevels.blocked) this.#fullListener?.();
-    if (this.#hasFailed) this.#fail();
+    if (this.#hasFailed()) this.#fail();
     else this.#watch();
   }
 
-  get #hasFailed(): boolean {
+  #hasFailed(): boolean {
     return Atomics.load(this.#control, logWords.phase) === logPhases.failed;
   }
 

@@ -116,10 +116,10 @@ export class ShardLog implements ReplicatedLog {
   }
 
   get ballot(): Ballot {
-    return this.#replica?.canPropose === true ? this.#ballot : 0;
+    return this.#replica()?.canPropose === true ? this.#ballot : 0;
   }
 
-  get #replica(): PaxosGroup | undefined {
+  #replica(): PaxosGroup | undefined {
     return this.#options.driver.runningReplica(this.#options.group);
   }
 
@@ -175,7 +175,7 @@ export class ShardLog implements ReplicatedLog {
   }
 
   reserve(commandBytes: number, isDelete = false, isPromised = false): number {
-    const replica = this.#replica;
+    const replica = this.#replica();
     if (this.#ballot === 0 || replica?.canPropose !== true) {
       throw notLeader(replica?.leader ?? null);
     }
@@ -213,7 +213,7 @@ export class ShardLog implements ReplicatedLog {
   flush(): void {
     if (this.#drafts.length === 0) return;
     const drafts = this.#drafts;
-    const replica = this.#replica;
+    const replica = this.#replica();
     if (replica?.canPropose !== true) return;
     assert(replica.nextIndex + drafts.length - 1 === this.#ringIndex, 'the ring is the log');
     this.#drafts = [];

@@ -366,19 +366,19 @@ export class SessionWriter {
   async #attach(): Promise<void> {
     if (this.#isAttaching) return;
     this.#isAttaching = true;
-    while (this.#mustAttach) await this.#attachNext();
+    while (this.#mustAttach()) await this.#attachNext();
     this.#isAttaching = false;
     if (this.#isOver) this.#onSettled.wake();
   }
 
-  get #mustAttach(): boolean {
+  #mustAttach(): boolean {
     if (this.#attached !== null || this.#closed !== null) return false;
     return this.#isOver ? this.#sent > 0 : this.#open > 0;
   }
 
   async #attachNext(): Promise<void> {
     if (this.#losses > 1) await this.#leader.backOff(this.#losses, this.#loss);
-    if (!this.#mustAttach) return;
+    if (!this.#mustAttach()) return;
     const waiting = this.#unanswered();
     const client = this.#client;
     try {

@@ -69,7 +69,7 @@ export class RangeSlices {
   get rest(): ScannedRange {
     const left = Math.max(0, limits.cachedScanEntriesMax - this.#entries);
     const cachedEntries = this.#lacksBlocks ? left : 0;
-    return { gte: this.#from, lt: this.#to, reverse: this.#isReverse, cachedEntries };
+    return { gte: this.#from(), lt: this.#to(), reverse: this.#isReverse, cachedEntries };
   }
 
   /** Leaves up to `limit` entries in `answer`, perhaps none. False if it gives up. */
@@ -140,11 +140,11 @@ export class RangeSlices {
     return live;
   }
 
-  get #from(): Uint8Array {
+  #from(): Uint8Array {
     return this.next === null || this.#isReverse ? this.#interval.from : this.next;
   }
 
-  get #to(): Uint8Array {
+  #to(): Uint8Array {
     return this.next === null || !this.#isReverse ? this.#interval.to : keyAfter(this.next);
   }
 
@@ -160,8 +160,8 @@ export class RangeSlices {
     if (budget.isOverdrawn) return queryStops.gaveUp;
     const isReverse = this.#isReverse;
     const version = this.#version;
-    let from = this.#from;
-    let to = this.#to;
+    let from = this.#from();
+    let to = this.#to();
     let gap = cache.gaps.first(from, to, isReverse, version);
     while (
       gap !== null &&

@@ -119,11 +119,11 @@ export class BacklogReader extends VersionedReader {
   }
 
   override getNear(key: Uint8Array, version: number, hasExpired: HasExpired) {
-    return this.#backlog === null ? super.getNear(key, version, hasExpired) : far;
+    return this.#backlog() === null ? super.getNear(key, version, hasExpired) : far;
   }
 
   override getString(key: Uint8Array, version: number) {
-    return this.#backlog === null ? super.getString(key, version) : this.get(key, version);
+    return this.#backlog() === null ? super.getString(key, version) : this.get(key, version);
   }
 
   override get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
@@ -133,29 +133,29 @@ export class BacklogReader extends VersionedReader {
   }
 
   override getMany(...asked: Parameters<VersionedReader['getMany']>) {
-    if (this.#backlog === null) return super.getMany(...asked);
+    if (this.#backlog() === null) return super.getMany(...asked);
     const [keys, version, hasExpired] = asked;
     return Promise.all(keys.map((key) => this.get(key, version, hasExpired)));
   }
 
   /** Throws THEMIS_DISK_FULL while there is a backlog, which is not sorted. */
   override iteratePending(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
-    if (this.#backlog !== null) throw noSpaceForState();
+    if (this.#backlog() !== null) throw noSpaceForState();
     return super.iteratePending(range, version, hasExpired);
   }
 
   override get hasAllPending(): boolean {
-    return this.#backlog === null && super.hasAllPending;
+    return this.#backlog() === null && super.hasAllPending;
   }
 
-  get #backlog(): Backlog | null {
+  #backlog(): Backlog | null {
     if (this.#index !== null && !this.#log.isNeeded()) this.#index = null;
     return this.#index;
   }
 
   /** Whether the backlog must be searched before the state: no pending write has the key. */
   #mayContain(key: Uint8Array, version: number): boolean {
-    const backlog = this.#backlog;
+    const backlog = this.#backlog();
     return backlog !== null && this.#pending.find(key, version) < 0 && backlog.mayContain(key);
   }
 
