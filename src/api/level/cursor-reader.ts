@@ -45,6 +45,8 @@ export class CursorReader {
   readonly #calls: StoreCalls;
   readonly #cursor: PinnedCursor;
   readonly #form: EntryForm;
+  /** An entry of two strings is its own item. */
+  readonly #isText: boolean;
   /** The rest of the limit. An entry that fails to decode counts, as in Level's sublevels. */
   #wanted: number;
   #cache: CachedEntry[] = [];
@@ -66,6 +68,7 @@ export class CursorReader {
     this.#calls = calls;
     this.#cursor = new PinnedCursor(calls.cursor(scan), calls.store.pins, holder);
     this.#wanted = scan.limit;
+    this.#isText = scan.hasKeys && scan.hasValues && keys.isUtf8 && values.isUtf8;
     // The error for a value that fails to decode names its key.
     const mayFail = scan.hasValues && values.builtIn?.storesText !== true;
     this.#form = {
@@ -91,7 +94,7 @@ export class CursorReader {
   take(): unknown {
     if (this.#cached() === 0) return undefined;
     this.#wanted--;
-    return this.#decoded(this.#cache[this.#at++] as CachedEntry);
+    return this.#itemOf(this.#cache[this.#at++] as CachedEntry);
   }
 
   /** Up to `count` items of the cache. Throws LEVEL_DECODE_ERROR. */
@@ -101,7 +104,7 @@ export class CursorReader {
     if (isAll) this.#cache = [];
     else this.#at += items.length;
     this.#wanted -= items.length;
-    for (let at = 0; at < items.length; at++) items[at] = this.#decoded(items[at] as CachedEntry);
+    for (let at = 0; at < items.length; at++) items[at] = this.#itemOf(items[at] as CachedEntry);
     return items;
   }
 
@@ -263,6 +266,11 @@ export class CursorReader {
     const bytes = this.#scan.codec.prefix.length;
     if (bytes === 0) return key;
     return typeof key === 'string' ? key.slice(bytes) : key.subarray(bytes);
+  }
+
+  #itemOf(entry: CachedEntry): unknown {
+    const isItem = this.#isText && typeof entry[0] === 'string' && typeof entry[1] === 'string';
+    return isItem ? entry : this.#decoded(entry);
   }
 
   /** Reuses the entry. */

@@ -97,6 +97,10 @@ export class StoredOperations {
 
 type PairedOptions = { readonly [Name in OperationOption]?: unknown };
 
+const pairOf = new Map<string, readonly OperationOption[]>(
+  optionPairs.flatMap((pair) => pair.map((name) => [name, pair] as const)),
+);
+
 /**
  * The options of a call are defaults for its operations. An operation that sets one option of a
  * pair overrides the default for both. An explicit `undefined` keeps the default.
@@ -104,12 +108,13 @@ type PairedOptions = { readonly [Name in OperationOption]?: unknown };
 export function withDefaults(operations: readonly object[], options: object): readonly object[] {
   if (options === noOptions) return operations;
   const defaults: PairedOptions = options;
-  const pairs = optionPairs.filter((pair) => pair.some((name) => defaults[name] !== undefined));
   return operations.map((given) => {
     // V8 adds properties to the result of a spread many times slower.
     const operation = Object.assign({}, options, given) as Record<string, unknown>;
     const own = optionsOf<PairedOptions>(given);
-    for (const pair of pairs) {
+    for (const option in own) {
+      const pair = pairOf.get(option);
+      if (pair === undefined || pair.every((name) => defaults[name] === undefined)) continue;
       const source = pair.some((name) => own[name] !== undefined) ? own : defaults;
       for (const name of pair) if (name in operation) operation[name] = source[name];
     }
