@@ -263,6 +263,8 @@ export class StoreShard implements TransactionShard {
   async versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number> {
     const { state, reader, log } = this.#deps;
     await this.locks.whenReleased([nameOf(key)]);
+    const near = this.versionNear(key, hasExpired);
+    if (near !== far) return near;
     // The backlog of an open stores no versions, so it must be applied first.
     if (!(await state.tryToApply(this.#openedIndex))) throw this.#counted(noSpaceForState());
     if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
