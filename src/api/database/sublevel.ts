@@ -28,6 +28,7 @@ import {
   type KeyOptions,
   keptKey,
   type LevelHooks,
+  noOptions,
   ownOptions,
   type PutStreamOptions,
   type RunningCalls,
@@ -280,7 +281,7 @@ export class ThemisSublevel<Parent, K, V>
   update<T extends V | undefined>(
     key: K,
     change: (value: V | undefined) => Promise<T> | T,
-    options: UpdateOptions & TransactionOptions = {},
+    options: UpdateOptions & TransactionOptions = noOptions,
   ): Promise<T> {
     // The update goes through this level, so that its hooks run.
     const callback = updating(this, key, change, options);

@@ -40,6 +40,7 @@ import {
   isOfItsKey,
   keptKey,
   levelIn,
+  noOptions,
   type OptionalBounds,
   type OptionsCheck,
   optionsOf,
@@ -389,13 +390,11 @@ export class Transaction<K = string, V = string> {
     const isNew =
       old === undefined || options.ttlMs !== undefined || options.expiresMs !== undefined;
     const timed = isNew ? options : this.#keepingExpiry(this.#storedKey(key(), options), options);
-    await this.#run.writes.write(
-      this.#level as AnyLevel,
-      [{ type: 'put', key: key(), value }],
-      timed,
-      callOptions.update,
-      call,
-    );
+    const { writes } = this.#run;
+    const level = this.#level as AnyLevel;
+    if (timed === noOptions && writes.writeAtOnce(level, 'put', key(), value)) return value;
+    const put = { type: 'put', key: key(), value };
+    await writes.write(level, [put], timed, callOptions.update, call);
     return value;
   }
 

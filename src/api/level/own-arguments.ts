@@ -2,7 +2,7 @@
 
 import { ownFence } from '../../protocols/leases/index.js';
 import { isBytes } from '../../runtime/base/index.js';
-import { isOptions } from './call-options.js';
+import { isOptions, noOptions } from './call-options.js';
 import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.js';
 
 interface KeptOptions {
@@ -13,7 +13,7 @@ interface KeptOptions {
 
 /** Copies options. Anything else is returned as it is, for the call to reject. */
 export function ownOptions<T>(options: T): T {
-  if (!isOptions(options)) return options;
+  if (options === noOptions || !isOptions(options)) return options;
   const own: T & { lease?: unknown } = { ...(options as T & object) };
   if (own.lease !== undefined) own.lease = ownFence(own.lease);
   return own;

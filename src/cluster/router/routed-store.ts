@@ -495,7 +495,8 @@ export class RoutedStore implements DataStore {
   }
 
   readonly #sendSteps: SendSteps = (steps, { wantsVersion = false, sending }) => {
-    const isLong = steps.length > limits.commandStepsMax || stepBytes(steps) > this.#inlineBytesMax();
+    const isLong =
+      steps.length > limits.commandStepsMax || stepBytes(steps) > this.#inlineBytesMax();
     if (isLong || this.#deps.isUpgraded?.() === false) return null;
     return this.#followed.call(async () => {
       const [shard, other] = this.#shardsOf(steps);

@@ -98,6 +98,8 @@ export class Latches {
   /** The number of latches that a write may have to wait for. Only the table changes it. */
   writeBlockers = 0;
   #acquired = 0;
+  /** The latches of all modes that are not indexed by key. */
+  #scanned = 0;
   /** The tail of each key's queue, by the name of the key. */
   readonly #newest = new Map<string, KeyLink>();
   /** The links by the hash of their keys. Most keys of a write have none, and so need no name. */
@@ -125,8 +127,10 @@ export class Latches {
     ofMode.count++;
     if (ofMode.blocksWrites) this.writeBlockers++;
     // Only clears look for commits and retries, so an index would cost more than it saves.
-    if (!ofMode.blocksWrites || !isKeyList(scope)) ofMode.scanned.add(latch);
-    else for (const key of scope) latch.links.push(this.#append(key, latch));
+    if (!ofMode.blocksWrites || !isKeyList(scope)) {
+      ofMode.scanned.add(latch);
+      this.#scanned++;
+    } else for (const key of scope) latch.links.push(this.#append(key, latch));
     return latch;
   }
 
@@ -171,7 +175,7 @@ export class Latches {
     scope: LatchScope,
     before = Number.POSITIVE_INFINITY,
   ): readonly Latch[] {
-    if (modes.length === 0) return noLatches;
+    if (modes.length === 0 || this.#isUntouched(scope)) return noLatches;
     const found: Latch[] = [];
     let mayBeIndexed = false;
     for (const mode of modes) {
@@ -192,6 +196,12 @@ export class Latches {
       }
     }
     return found;
+  }
+
+  /** The usual case, which needs no search: no latch can overlap these keys. */
+  #isUntouched(scope: LatchScope): boolean {
+    if (this.#scanned > 0 || !isKeyList(scope)) return false;
+    return scope.every((key) => this.#linksInBucket[bucketOf(key)] === 0);
   }
 
   /** Includes every name of the scope that has a queue. */
@@ -216,7 +226,7 @@ export class Latches {
     const ofMode = this.#modes[latch.mode];
     assert(ofMode.count-- > 0, 'a latch leaves the table once');
     if (ofMode.blocksWrites) this.writeBlockers--;
-    if (latch.links.length === 0) ofMode.scanned.delete(latch);
+    if (latch.links.length === 0 && ofMode.scanned.delete(latch)) this.#scanned--;
     for (const { name, bucket, older, newer } of latch.links) {
       (this.#linksInBucket[bucket] as number)--;
       if (older !== null) older.newer = newer;
