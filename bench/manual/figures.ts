@@ -167,8 +167,6 @@ export const ycsb: Table = {
 
 const disk = named('diskPerByte', '× the data');
 const rested = named('restPerByte', '× the data');
-const history = named('historyPerByte', '× the data');
-const withoutHistory: Quantity = { ...rested, of: (row) => rested.of(row) - history.of(row) };
 const peakDisk = named('peakPerByte', '× the data');
 const written = named('writtenPerByte', '× the data');
 const opening = named('openMs', ' ms');
@@ -179,7 +177,6 @@ const loadLines: readonly Line[] = [
   ['read by the open after a kill', named('killedOpenMB', ' MB'), 'load'],
   ['disk', disk, 'load'],
   ['disk, open and at rest', rested, 'load'],
-  ['the same without the history for watches', withoutHistory, 'load'],
   ['load: peak of the disk', peakDisk, 'load'],
   ['load: records', rate, 'load'],
   ['load: slowest batch', slowest, 'load'],
