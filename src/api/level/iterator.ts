@@ -27,7 +27,7 @@ export class ScanIterator {
   readonly db: AnyLevel;
   [onOutcome]: ((error?: unknown) => void) | undefined;
   readonly #scan: Scan;
-  /** Null while the level opens. */
+  /** Null while the level opens, and after the close. */
   #reader: CursorReader | null = null;
   /** Of a `seek` while the level opens. */
   #target: Uint8Array | null = null;
@@ -232,7 +232,9 @@ export class ScanIterator {
     return resolved;
   }
 
+  /** The level's Set may keep the iterator for long (short-lived.ts), so it drops its cursor. */
   #detach(): void {
+    this.#reader = null;
     this.db.detachResource(this);
     this[onOutcome]?.();
   }

@@ -1,19 +1,13 @@
 /** Runs the callbacks of transactions, each with a timeout. */
-import { assert, printableText, ThemisError } from '../../runtime/base/index.js';
+import { printableText, ShortLivedSet, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { RunningAttempt } from './attempts.js';
 
-/** Invariant: each index of `#running` either holds a callback or is listed once in `#free`. */
 export class RunningCallbacks {
   readonly #timers: Timers;
-  /**
-   * The function that interrupts each callback, in an array with a free list. V8 does not clear the
-   * tables that a Set outgrows: they would retain finished callbacks, and all that those refer to,
-   * until the next full collection.
-   */
-  readonly #running: (((error: ThemisError) => void) | null)[] = [];
-  readonly #free: number[] = [];
+  /** The function that interrupts each callback. */
+  readonly #running = new ShortLivedSet<(error: ThemisError) => void>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -21,7 +15,7 @@ export class RunningCallbacks {
 
   /** Aborts every attempt whose callback is still running. */
   interrupt(error: ThemisError): void {
-    for (const interrupt of [...this.#running]) interrupt?.(error);
+    for (const interrupt of [...this.#running]) interrupt(error);
   }
 
   /** Runs a callback until it settles, times out, or `interrupt` is called. */
@@ -33,16 +27,9 @@ export class RunningCallbacks {
     reject: (error: unknown) => void,
     elapsedMs = 0,
   ): void {
-    const index = this.#free.pop() ?? this.#running.length;
-    assert((this.#running[index] ?? null) === null, 'a free index has no callback');
-    let isOver = false;
     const settle = <Outcome>(by: (outcome: Outcome) => void, outcome: Outcome): void => {
-      if (isOver) return;
-      isOver = true;
+      if (!this.#running.delete(interrupt)) return;
       timer.cancel();
-      assert(this.#running[index] === interrupt, 'a callback keeps its index until it settles');
-      this.#running[index] = null;
-      this.#free.push(index);
       attempt.endCallback();
       by(outcome);
     };
@@ -59,7 +46,7 @@ export class RunningCallbacks {
     const leftMs = Math.max(0, timeoutMs - Math.floor(elapsedMs));
     const timer = this.#timers.after(leftMs, () => interrupt(outOfTime(timeoutMs, attempt)));
     // Register first: the callback may close the store synchronously.
-    this.#running[index] = interrupt;
+    this.#running.add(interrupt);
     try {
       callback(attempt).then((result) => settle(resolve, result), threw);
     } catch (error) {

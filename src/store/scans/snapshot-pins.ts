@@ -3,7 +3,7 @@
  * an iterator is open, so a pin expires at a maximum age: its version is released after the reads
  * in flight, and later reads fail.
  */
-import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, ShortLivedSet, ThemisError } from '../../runtime/base/index.js';
 import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
 import { ScanMemory } from './scan-memory.js';
@@ -51,7 +51,7 @@ export class SnapshotPins {
   /** The memory of the scans that hold these pins. */
   readonly memory: ScanMemory;
   readonly #deps: SnapshotPinsDeps;
-  readonly #held = new Set<SnapshotPin>();
+  readonly #held = new ShortLivedSet<SnapshotPin>();
   #checks: TimerHandle | null = null;
 
   constructor(deps: SnapshotPinsDeps) {
@@ -142,14 +142,14 @@ export class SnapshotPin {
   readonly holder: PinHolder;
   readonly sinceMs: number;
   /** The set of open pins, which this pin leaves when it ends. */
-  readonly #held: Set<SnapshotPin>;
+  readonly #held: ShortLivedSet<SnapshotPin>;
   readonly #release: () => Promise<unknown>;
   #reads = 0;
   #error: ThemisError | null = null;
   #isReleased = false;
 
   constructor(
-    held: Set<SnapshotPin>,
+    held: ShortLivedSet<SnapshotPin>,
     holder: PinHolder,
     sinceMs: number,
     release: () => Promise<unknown>,

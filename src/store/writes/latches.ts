@@ -16,6 +16,8 @@ import {
   compareBytes,
   Deferred,
   type KeyRange,
+  ShortLivedMap,
+  ShortLivedSet,
   type ThemisError,
 } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
@@ -88,7 +90,7 @@ interface LatchesOfMode {
   readonly blocksWrites: boolean;
   count: number;
   /** The latches that are not indexed by key. */
-  readonly scanned: Set<Latch>;
+  readonly scanned: ShortLivedSet<Latch>;
 }
 
 const noLatches: readonly Latch[] = [];
@@ -101,12 +103,15 @@ export class Latches {
   /** The latches of all modes that are not indexed by key. */
   #scanned = 0;
   /** The tail of each key's queue, by the name of the key. */
-  readonly #newest = new Map<string, KeyLink>();
+  readonly #newest = new ShortLivedMap<string, KeyLink>();
   /** The links by the hash of their keys. Most keys of a write have none, and so need no name. */
   readonly #linksInBucket = new Uint32Array(buckets);
   readonly #modes = Object.fromEntries(
     (Object.keys(waitsFor) as LatchMode[]).map((mode) => {
-      return [mode, { blocksWrites: beforeWrite.includes(mode), count: 0, scanned: new Set() }];
+      return [
+        mode,
+        { blocksWrites: beforeWrite.includes(mode), count: 0, scanned: new ShortLivedSet() },
+      ];
     }),
   ) as Record<LatchMode, LatchesOfMode>;
 

@@ -19,6 +19,7 @@ import {
   must,
   probe,
   SerialQueue,
+  ShortLivedMap,
   ThemisError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -67,7 +68,7 @@ const logsAtOnce = 4;
 /** Invariant: `#savedBytes` is the sum of the readers' `bytes` and of what running moves keep. */
 export class CutMover {
   readonly #deps: CutMoverDeps;
-  readonly #readers = new Map<MovableCut, WatchedCut>();
+  readonly #readers = new ShortLivedMap<MovableCut, WatchedCut>();
   readonly #queues = Array.from({ length: movesAtOnce }, () => new SerialQueue());
   #moves = 0;
   #savedBytes = 0;
@@ -99,7 +100,8 @@ export class CutMover {
   }
 
   #poll(): void {
-    for (const [cut, reader] of this.#readers) {
+    for (const cut of this.#readers.keys()) {
+      const reader = must(this.#readers.get(cut), 'the cut is listed');
       if (reader.state === 'new') reader.state = 'idle';
       else if (reader.state === 'idle') void this.#check(cut, reader);
     }

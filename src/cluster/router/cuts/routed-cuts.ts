@@ -1,6 +1,6 @@
 /** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
 
-import { isLeaderLost, type KeyRange, must } from '../../../runtime/base/index.js';
+import { isLeaderLost, type KeyRange, must, ShortLivedMap } from '../../../runtime/base/index.js';
 import { type StoreCursor, skipOf } from '../../../storage/state/index.js';
 import type { Cut } from '../../../store/contract/index.js';
 import { scanLost, snapshotClosed } from '../reads/cut-errors.js';
@@ -27,7 +27,7 @@ export class RoutedCuts {
   /** Only a client's readers move: the nodes of an embedded cluster never drain. */
   readonly mover: CutMover | null;
   readonly #deps: RoutedCutsDeps;
-  readonly #snapshots = new Map<number, Cut>();
+  readonly #snapshots = new ShortLivedMap<number, Cut>();
   readonly scans: ScanPoints;
   #lastSnapshot = 0;
   /** At a node: the cut of all shards that is being taken, and the next cut, which waits for it. */

@@ -1,5 +1,5 @@
 /** Repeatable calls that wait for remote leaders. They are rejected when another node leads. */
-import { assert, harmless } from '../../../runtime/base/index.js';
+import { assert, harmless, ShortLivedSet } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import { notLeader, type ShardService } from '../../../store/contract/index.js';
@@ -25,7 +25,7 @@ export class AwaitedAnswers {
   readonly usualMs = 0;
   readonly #timers: Timers;
   readonly #busy: () => void;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new ShortLivedSet<Waiting>();
   #pings: TimerHandle | null = null;
 
   /** `busy` is called when `open` rises. */

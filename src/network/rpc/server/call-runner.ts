@@ -7,6 +7,7 @@ import {
   isBytes,
   isThemisError,
   messageOf,
+  ShortLivedSet,
   ThemisError,
   Waiters,
 } from '../../../runtime/base/index.js';
@@ -24,7 +25,6 @@ import { statusOf } from '../error-status.js';
 import type { CallStatus, ServerStream, ServerStreamListener } from '../server-stream.js';
 import { timeoutMsOf } from './grpc-timeout.js';
 import type { Method, MethodOf } from './method.js';
-import { Roster } from './roster.js';
 import { ServerCall, type ServerCallDeps } from './server-call.js';
 
 export interface Interceptor {
@@ -47,7 +47,7 @@ export class CallRunner {
   readonly #clock: Clock;
   readonly #deps: ServerCallDeps;
   /** Finite calls and calls with a deadline. One shared timer is cheaper than one per call. */
-  readonly #ending = new Roster<ServerCall>();
+  readonly #ending = new ShortLivedSet<ServerCall>();
   readonly #timers: Timers;
   /** Runs while `#ending` is not empty. */
   #timer: TimerHandle | null = null;
@@ -122,7 +122,7 @@ export class CallRunner {
 
   #expire(): void {
     const now = this.#clock.monotonicMs();
-    for (const call of this.#ending.where(({ deadlineMs }) => deadlineMs <= now)) {
+    for (const call of this.#ending.keys().filter(({ deadlineMs }) => deadlineMs <= now)) {
       call.fail(late('before the call was done'));
     }
     if (this.#ending.size > 0) return;
@@ -131,7 +131,7 @@ export class CallRunner {
   }
 
   #finiteCalls(): ServerCall[] {
-    return this.#ending.where(({ path }) => endsByItself(this.#methods.get(path)));
+    return [...this.#ending].filter(({ path }) => endsByItself(this.#methods.get(path)));
   }
 }
 

@@ -12,13 +12,12 @@ import {
   ServerCredentials,
   ServerInterceptingCall,
 } from '@grpc/grpc-js';
-import { assert, bufferOf, MiB, must } from '../../../runtime/base/index.js';
+import { assert, bufferOf, MiB, must, ShortLivedSet } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ByteSocket } from '../../../runtime/io/index.js';
 import type { CallHeaders } from '../server-stream.js';
 import { GrpcStream, type GrpcStreamDeps } from './grpc-stream.js';
 import type { Method } from './method.js';
-import { Roster } from './roster.js';
 import {
   cutOffSoon,
   type ServerConnection,
@@ -101,12 +100,12 @@ export class GrpcCarrier {
     const session = must(sessions[0], 'a session begins at once');
     session.once('remoteSettings', greeted);
     if (!session.destroyed) session.setLocalWindowSize(limits.rpcConnectionWindowBytes);
-    const streams = new Roster<GrpcStream>();
+    const streams = new ShortLivedSet<GrpcStream>();
     this.#connections.set(session, { ...deps, streams });
     return {
       drain: () => session.close(),
       end: (reason) => {
-        for (const { listener } of streams.where(() => true)) listener.failed(reason);
+        for (const { listener } of streams) listener.failed(reason);
         session.close();
         cutOffSoon(socket, deps.timers);
       },

@@ -1,7 +1,7 @@
 /** A call of grpc-js as a stream of the server. */
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import { bufferOf, isThemisError } from '../../../runtime/base/index.js';
+import { bufferOf, isThemisError, type ShortLivedSet } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle } from '../../../runtime/io/index.js';
 import type { ShareHolding } from '../../resilience/index.js';
@@ -9,12 +9,11 @@ import { headBytes, tooLong } from '../bare/records.js';
 import { encodeBytesMessage } from '../bytes-message.js';
 import { detailsHeader } from '../error-status.js';
 import type { CallHeaders, CallStatus, Peer, ServerStream } from '../server-stream.js';
-import type { Roster } from './roster.js';
 import { clientGone, type ServerConnectionDeps, unheard } from './server-connection.js';
 
 export interface GrpcStreamDeps extends ServerConnectionDeps {
   /** The open calls of the connection. */
-  readonly streams: Roster<GrpcStream>;
+  readonly streams: ShortLivedSet<GrpcStream>;
 }
 
 /** The minimum memory counted for a chunk: grpc-js keeps an object for each, however short. */
@@ -27,8 +26,6 @@ export class GrpcStream implements ServerStream {
   readonly #stream: ServerHttp2Stream;
   readonly #deps: GrpcStreamDeps;
   listener = unheard;
-  /** Index in the connection's Roster. */
-  place = -1;
   messageBytesMax = limits.rpcMessageBytesMax;
   carriesFrames = false;
   #hasEnded = false;

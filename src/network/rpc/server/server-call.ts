@@ -38,8 +38,6 @@ export class ServerCall {
   request: unknown;
   /** Released at the end of the call. */
   holding: ShareHolding | null = null;
-  /** Index in the CallRunner's Roster. */
-  place = -1;
   /** Called once, with the error unless the call succeeded. */
   onEnd: (error: unknown) => void = ignore;
 
