@@ -91,7 +91,7 @@ export async function runOrdered<Write extends KeyedWrite, T>(
   const group = call.group === null ? [] : [call.group];
   checkSignal(signal);
   let { write } = call;
-  if (write instanceof Promise || (group.length > 0 && order.isReserved(group))) {
+  if (write instanceof Promise || order.isReserved(group)) {
     const queued = order.reserve(group, write instanceof Promise ? 0 : write.bytes);
     try {
       [write] = await abortable(signal, () => Promise.all([call.write, queued.granted]));
