@@ -257,8 +257,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a migration makes its next change before the last one is durable',
-    file: 'src/store/core/folder/migrations.js',
-    find: 'fileSystem.syncDirectory(parentOf(path));',
+    file: 'src/runtime/io/files/transfer.js',
+    find: 'fileSystem.syncDirectory(dirname(path));',
     replace: '',
     test: 'test/crash/migrations.test.js',
     expects: 'after a power cut at any call',

@@ -1,7 +1,7 @@
 /** Files of one sealed block, which are replaced atomically. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.js';
+import { readDamaged, replaceSmallFile, withFile } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
 import type { FolderFiles } from '../../storage/tables/index.js';
 import type { Backend } from '../../store/core/index.js';
@@ -30,16 +30,12 @@ export function readBlock(
 
 /** Seals a block and atomically replaces the file with it. */
 export function writeBlock(
-  { fileSystem: fs, kernel }: FolderFiles,
+  { fileSystem, kernel }: FolderFiles,
   directory: string,
   name: string,
   block: Uint8Array,
   format: BlockFormat,
 ): void {
   sealBlock(kernel, block, format);
-  const partial = `${directory}/${name}.partial`;
-  if (fs.stat(partial) !== null) fs.unlink(partial);
-  writeSmallFile(fs, partial, block);
-  fs.rename(partial, `${directory}/${name}`);
-  fs.syncDirectory(directory);
+  replaceSmallFile(fileSystem, `${directory}/${name}`, block);
 }

@@ -70,6 +70,7 @@ export {
   readSmallFile,
   readVectorWhole,
   readWhole,
+  replaceSmallFile,
   withFile,
   writeSmallFile,
   writeVectorWhole,

@@ -7,10 +7,9 @@ import { bufferOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileSystem,
-  parentOf,
   readDamaged,
+  replaceSmallFile,
   withFile,
-  writeWhole,
 } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel } from '../../runtime/kernel/index.js';
 
@@ -52,15 +51,7 @@ export function readTwin<T>(
 
 /** Makes the file hold these bytes twice; durable when it returns. A whole number of blocks. */
 export function writeTwin(fileSystem: FileSystem, path: string, copy: Uint8Array): void {
-  const partial = `${path}.partial`;
-  if (fileSystem.stat(partial) !== null) fileSystem.unlink(partial);
-  withFile(fileSystem, partial, { access: 'read-write', create: true }, (handle) => {
-    writeWhole(handle, copy, copy.length, 0);
-    writeWhole(handle, copy, copy.length, copy.length);
-    handle.sync();
-  });
-  fileSystem.rename(partial, path);
-  fileSystem.syncDirectory(parentOf(path));
+  replaceSmallFile(fileSystem, path, Buffer.concat([copy, copy]));
 }
 
 /**

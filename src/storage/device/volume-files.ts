@@ -14,9 +14,9 @@ import {
   type FileSystem,
   hasOtherName,
   readDamaged,
+  replaceSmallFile,
   SystemError,
   withFile,
-  writeSmallFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -148,12 +148,7 @@ export class VolumeFiles {
       isComplete: true,
       ...index,
     });
-    const path = this.#pathOf(index.volume, indexName);
-    const partial = `${path}.partial`;
-    if (this.#fileSystem.stat(partial) !== null) this.#fileSystem.unlink(partial);
-    writeSmallFile(this.#fileSystem, partial, bytes);
-    this.#fileSystem.rename(partial, path);
-    this.#fileSystem.syncDirectory(this.#folder);
+    replaceSmallFile(this.#fileSystem, this.#pathOf(index.volume, indexName), bytes);
   }
 
   /** Restores the volume's full size and durably removes its index; call before appending again. */

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { SystemError } from '../system-error.js';
 import type { BackgroundFiles } from './background-files.js';
 import type { FileSystem } from './file-system.js';
-import { readWhole, withFile, writeSmallFile, writeWhole } from './transfer.js';
+import { readWhole, replaceSmallFile, withFile, writeWhole } from './transfer.js';
 
 export function backgroundFilesOver(files: FileSystem): BackgroundFiles {
   return {
@@ -29,11 +29,7 @@ export function backgroundFilesOver(files: FileSystem): BackgroundFiles {
       files.rename(from, to);
     },
     async replace(path, bytes) {
-      const partial = `${path}.partial`;
-      if (files.stat(partial) !== null) files.unlink(partial);
-      writeSmallFile(files, partial, bytes);
-      files.rename(partial, path);
-      files.syncDirectory(dirname(path));
+      replaceSmallFile(files, path, bytes);
     },
     async syncDirectory(path) {
       files.syncDirectory(path);

@@ -1,5 +1,6 @@
 /** Reads and writes of whole ranges over the file port, whose calls may be short. */
 
+import { dirname } from 'node:path';
 import { ThemisError } from '../../base/index.js';
 import { SystemError } from '../system-error.js';
 import { unlessRefused } from '../system-failure.js';
@@ -142,6 +143,15 @@ export function writeSmallFile(fileSystem: FileSystem, path: string, bytes: Uint
     writeWhole(file, bytes, bytes.length, 0);
     file.sync();
   });
+}
+
+/** Creates or replaces a file atomically, by way of `<path>.partial`; durable when it returns. */
+export function replaceSmallFile(fileSystem: FileSystem, path: string, bytes: Uint8Array): void {
+  const partial = `${path}.partial`;
+  if (fileSystem.stat(partial) !== null) fileSystem.unlink(partial);
+  writeSmallFile(fileSystem, partial, bytes);
+  fileSystem.rename(partial, path);
+  fileSystem.syncDirectory(dirname(path));
 }
 
 /** Throws EINVAL unless `length` bytes fit the buffer and the position is a valid file offset. */

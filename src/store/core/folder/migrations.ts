@@ -13,8 +13,8 @@ import { Undo } from '../../../runtime/base/index.js';
 import {
   type FileSystem,
   parentOf,
+  replaceSmallFile,
   unlessRefused,
-  writeSmallFile,
 } from '../../../runtime/io/index.js';
 import { releaseReserve } from '../../../storage/wal/index.js';
 import { memberName } from './folder-kind.js';
@@ -97,11 +97,6 @@ function* changesOf(fileSystem: FileSystem, folder: string, kind?: FolderMigrati
 function apply(fileSystem: FileSystem, { path, bytes }: FileReplacement): void {
   if (bytes === null) {
     fileSystem.unlink(path);
-  } else {
-    const partial = `${path}.partial`;
-    if (fileSystem.stat(partial) !== null) fileSystem.unlink(partial);
-    writeSmallFile(fileSystem, partial, bytes);
-    fileSystem.rename(partial, path);
-  }
-  fileSystem.syncDirectory(parentOf(path));
+    fileSystem.syncDirectory(parentOf(path));
+  } else replaceSmallFile(fileSystem, path, bytes);
 }
