@@ -38,12 +38,14 @@ export interface CommandGroup {
 const versionsAtOnce = 2_048;
 const noCounter = Buffer.alloc(0);
 
-/** Runs one command in a transaction of its own. */
+/** Runs one command in a transaction of its own. `steps` are those of an earlier plan. */
 export async function transactCommand(
   transactions: Transactions,
   command: StoreCommand,
+  steps: readonly Step[],
 ): Promise<CommandOutcome> {
-  const [outcome] = await transactCommands(transactions, [command]);
+  const alone = { wallMs: () => 0, expected: [steps] };
+  const [outcome] = await transactCommands(transactions, [command], alone);
   return must(outcome, 'a command has an outcome');
 }
 
@@ -51,7 +53,7 @@ export async function transactCommand(
 export async function transactCommands(
   transactions: Transactions,
   commands: readonly StoreCommand[],
-  group?: CommandGroup,
+  group: CommandGroup,
 ): Promise<readonly CommandOutcome[]> {
   const plans = commands.map(({ plan }) => plan);
   let operations: readonly TransactionOperation[] = [];

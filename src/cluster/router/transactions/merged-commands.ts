@@ -61,7 +61,7 @@ export class MergedCommands {
   /** `steps` are those of one plan of the command. Throws THEMIS_OVERLOADED. */
   run(command: StoreCommand, steps: readonly Step[]): Promise<CommandOutcome> {
     if (command.wantsVersion || !steps.some(isAddition)) {
-      return transactCommand(this.#deps.transactions, command);
+      return transactCommand(this.#deps.transactions, command, steps);
     }
     if (this.#waiting.length >= limits.transactionsWaitingMax) {
       const message = `${this.#waiting.length} commits are unfinished; await some of them first.`;
@@ -152,8 +152,8 @@ export class MergedCommands {
       if (!this.#isDraining) void this.#drain();
       return;
     }
-    for (const { command, result } of group) {
-      transactCommand(this.#deps.transactions, command).then(result.resolve, result.reject);
+    for (const { command, steps, result } of group) {
+      transactCommand(this.#deps.transactions, command, steps).then(result.resolve, result.reject);
     }
   }
 }

@@ -145,7 +145,7 @@ export class RemoteStore implements PublicStore {
     this.commands = new CommandRunner({
       order: link.order,
       send: link.sendSteps,
-      transact: (command) => transactCommand(this.transactions, command),
+      transact: (command, steps) => transactCommand(this.transactions, command, steps),
     });
     this.arbitration = remoteArbiter((call) => link.ask(({ caller }) => call(caller)), 0);
     this.unfinished = remoteUnfinished(

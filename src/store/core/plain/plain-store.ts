@@ -158,7 +158,7 @@ export class PlainStore extends Store implements PublicStore {
         if (this.transactions.queues.hasTurnOn(writesOf(steps))) return null;
         return decideAtShard({ shardNow: shard, timers }, steps, terms);
       },
-      transact: (command) => transactCommand(this.transactions, command),
+      transact: (command, steps) => transactCommand(this.transactions, command, steps),
     });
     this.servedLeaders = plainLeader({
       shard: this.transactionShard,
