@@ -1,5 +1,5 @@
 # Build beside a tarball of `npm run release`:
-#   docker build -f deploy/Dockerfile -t themis:0.5.0 .
+#   docker build -f deploy/Dockerfile -t themis:0.6.0 .
 ARG BASE=node:26-slim
 FROM ${BASE}
 COPY themis-engine-*.tgz /tmp/themis.tgz

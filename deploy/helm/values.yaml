@@ -1,5 +1,5 @@
 # Built from deploy/Dockerfile.
-image: themis:0.5.0
+image: themis:0.6.0
 
 # The first three found the cluster, and the others join it.
 # Before you lower this, take the last nodes out by `themis cluster leave`.
