@@ -41,7 +41,7 @@ function resultOf(slab: Slab, cell: Cell, work: CodingWork): string {
     : digestOf(slab, cell, 0, parity);
 }
 
-/** A Coder with one kernel; cold results are streamed past the caches. */
+/** A Coder with one kernel, called as a store calls it. */
 export function coderContestant(
   kernel: CodingKernel,
   slab: Slab,
@@ -51,7 +51,6 @@ export function coderContestant(
   const { data, parity, shardBytes, stripes } = cell;
   const coder = new Coder({ data, parity }, kernel);
   const stripeBytes = coder.shards * shardBytes;
-  const stores = cell.state === 'cold' ? 'streaming' : 'cached';
   const wanted = (1n << BigInt(parity)) - 1n;
   const present = ((1n << BigInt(data)) - 1n) << BigInt(parity);
   let next = 0;
@@ -68,8 +67,8 @@ export function coderContestant(
     run(calls) {
       for (let i = 0; i < calls; i++) {
         const at = advance();
-        if (work === 'encode') coder.encode(slab, at, shardBytes, shardBytes, stores);
-        else coder.reconstruct(slab, at, shardBytes, shardBytes, present, wanted, stores);
+        if (work === 'encode') coder.encode(slab, at, shardBytes, shardBytes);
+        else coder.reconstruct(slab, at, shardBytes, shardBytes, present, wanted);
       }
     },
     hash: () => resultOf(slab, cell, work),

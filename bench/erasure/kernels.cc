@@ -11,7 +11,7 @@
 //   {"operation":"encode","data":10,"parity":4,"shardBytes":65536,"state":"warm",
 //    "contestant":"themis gfni512","bytesPerCall":655360,"samples":[GB/s ...]}
 // Shards are contiguous in 4 KiB pages. warm: one stripe again and again. cold: round robin over
-// many times what the caches hold, targets streamed past the caches where the contestant can.
+// many times what the caches hold; only the bound then streams its targets past the caches.
 #include <sys/mman.h>
 #include <time.h>
 
@@ -63,6 +63,9 @@ struct Contestant {
   std::string name;
   std::function<void(uint8_t* stripe)> run;
 };
+
+// As in a store, which reads what it has coded right away.
+constexpr bool kIsStreaming = false;
 
 size_t rounds, cold_bytes;
 double sample_seconds;
@@ -121,7 +124,7 @@ Stripe stripe_at(uint8_t* base, const Cell& cell) { return {base, cell.shard, ce
 Contestant themis_coder(const Coder& coder, const Matrix& matrix, const Cell& cell) {
   auto plan = std::make_shared<CodingPlan>(coder, matrix);
   return {std::string("themis ") + coder.name, [plan, cell](uint8_t* base) {
-            multiply(*plan, stripe_at(base, cell), cell.cold);
+            multiply(*plan, stripe_at(base, cell), kIsStreaming);
           }};
 }
 
@@ -228,7 +231,7 @@ void checksums(const Cell& cell) {
   auto results = std::make_shared<std::vector<uint32_t>>(shards * (cell.shard / block));
   std::vector<Contestant> contestants = {
       {std::string("themis ") + fastest_coder().name, [=](uint8_t* base) {
-         multiply_checksums(*plan, stripe_at(base, cell), cell.cold, block, crc32c,
+         multiply_checksums(*plan, stripe_at(base, cell), kIsStreaming, block, crc32c,
                             results->data());
        }}};
 #if !defined(THEMIS_WITHOUT_ISAL)
