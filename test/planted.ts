@@ -13,6 +13,7 @@ import { simulatedBugs, testedBugs } from './planted/catalog.js';
 import { chaosBugs, findByChaos } from './planted/chaos-bugs.js';
 import { findAll, tableOf } from './planted/find-by-seeds.js';
 import { Plantation } from './planted/run-planted.js';
+import { holdDist } from './runner/hold-dist.js';
 import { totalLine } from './runner/report.js';
 
 const { values, positionals: wanted } = parseArgs({
@@ -30,6 +31,7 @@ if (all.length === 0) {
   console.error(`No planted bug is named so; there are ${names.join(', ')}`);
   process.exit(2);
 }
+holdDist();
 const plantation = new Plantation();
 const width = Math.max(...all.map(({ name }) => name.length));
 let survived = 0;

@@ -9,6 +9,7 @@
 import { parseArgs } from 'node:util';
 import { codeOf, messageOf } from '../src/runtime/base/index.js';
 import { sweeps } from './crash/all-sweeps.js';
+import { holdDist } from './runner/hold-dist.js';
 
 interface Size {
   readonly seed: number;
@@ -65,6 +66,7 @@ async function run(name: string, size: Size): Promise<boolean> {
   }
 }
 
+holdDist();
 try {
   const { names, size } = readArguments();
   let violations = 0;

@@ -10,6 +10,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { previousRelease } from '../../src/protocols/metadata/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { holdDist } from '../runner/hold-dist.js';
 import { totalLine } from '../runner/report.js';
 import { type Builds, currentBuild, releaseBuild } from './builds.js';
 import { releaseNamed } from './folders/catalog.js';
@@ -32,6 +33,8 @@ async function passes(name: string, scenario: Scenario, builds: Builds): Promise
     rmSync(root, { recursive: true, force: true });
   }
 }
+
+holdDist();
 
 // A listener of `exit` removes the folders, which fails while a process writes to them.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {

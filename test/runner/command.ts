@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { codeOf, messageOf } from '../../src/runtime/base/index.js';
 import { runPart } from './execute.js';
+import { holdDist } from './hold-dist.js';
 import type { Part, PartResult } from './part.js';
 import { exceptionsOf, outputOf, summaryOf, type Totals, totalLine } from './report.js';
 import { runParts } from './schedule.js';
@@ -63,6 +64,7 @@ export function runnerOf(values: SharedValues, onResult?: (result: PartResult) =
  * Exit code 0: at least one test ran and none failed. 1: otherwise. 2: a wrong option or name.
  */
 export async function runCommand(command: () => Promise<Totals | null>): Promise<void> {
+  holdDist();
   try {
     const totals = await command();
     if (totals === null) return;

@@ -1,5 +1,5 @@
 /** Finds the compiled test files below a folder, and sorts them into suites and parts. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Part } from './part.js';
@@ -67,24 +67,15 @@ const usualSeconds = { long: 60, own: 15, shared: 2 };
 
 const host = fileURLToPath(new URL('./host.js', import.meta.url));
 
-/**
- * Below `dist/test`, a file whose source is gone is left out: an earlier build wrote it, and it
- * would test what no longer exists.
- */
 export function findTestFiles(root: string): TestFile[] {
   const folder = resolve(root);
-  const suffix = join('dist', 'test');
-  const sources = folder.endsWith(sep + suffix)
-    ? join(folder.slice(0, -suffix.length), 'test')
-    : undefined;
   const files: TestFile[] = [];
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile() || !entry.name.endsWith('.test.js')) continue;
     const path = join(entry.parentPath, entry.name);
     const name = relative(folder, path).split(sep).join('/');
     if (name.includes('node_modules/')) continue;
-    const source = sources === undefined ? path : join(sources, name.replace(/\.js$/, '.ts'));
-    if (existsSync(source)) files.push(describe(name, path, readFileSync(source, 'utf8')));
+    files.push(describe(name, path, readFileSync(path, 'utf8')));
   }
   return files.sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -10,6 +10,7 @@
 
 import { parseArgs } from 'node:util';
 import { reachedProbes } from '../../src/runtime/base/index.js';
+import { holdDist } from '../runner/hold-dist.js';
 import { shrink } from './shrink.js';
 import { atTask, simulate } from './simulation.js';
 import type { SimulationOptions, SimulationResult } from './simulation-result.js';
@@ -120,6 +121,7 @@ function kindOf(failure: string | null): string | null {
   return failure === null ? null : (failure.replace(/^Error: /, '').split(':')[0] ?? failure);
 }
 
+holdDist();
 try {
   const options = readOptions();
   process.exitCode = (await atTask(() => run(options))) ? 0 : 1;
