@@ -1,5 +1,5 @@
 /**
- * `npm test`: the quick test files.
+ * `npm test`: the test files that runner/quick.ts chooses.
  *
  *   node dist/test/run.js [--filter text] [--root folder] [--jobs n] [--minutes n]
  *                         [--timeout seconds] [--teardown seconds] [--coverage folder]

@@ -24,6 +24,9 @@ const escapes = new RegExp(`${String.fromCharCode(27)}\\[[0-9;]*m`, 'g');
 /** Begins the output of each file in a process that runs several. */
 export const fileHeading = '--- file ';
 
+/** Ends the output of each such file, before its duration in milliseconds. */
+export const fileEnding = '--- took ';
+
 export function readCounts(output: string): Counts {
   const [whole = '', ...files] = output.split(new RegExp(`^${fileHeading}`, 'm'));
   if (files.length === 0) return readFileCounts(whole);

@@ -1,14 +1,16 @@
 /** Finds the compiled test files below a folder, and sorts them into suites and parts. */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join, relative, resolve, sep } from 'node:path';
+import { globSync, readFileSync } from 'node:fs';
+import { resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { readCosts } from './costs.js';
 import type { Part } from './part.js';
+import { type Candidate, chooseQuick } from './quick.js';
 
-export interface TestFile {
+export interface TestFile extends Candidate {
   /** The path below the root. */
   readonly name: string;
   readonly path: string;
-  /** `quick` is `npm test`. A line in the file chooses `real-time` or `long`. */
+  /** `quick` is `npm test`; see quick.ts. For the others, a line in the file chooses the suite. */
   readonly suite: 'quick' | 'files' | 'real-time' | 'long';
   /** The file has a line `// real-time: <cause>`. */
   readonly isRealTime: boolean;
@@ -21,43 +23,6 @@ export interface TestFile {
 /** The compiled tests of this checkout. */
 export const testRoot = fileURLToPath(new URL('..', import.meta.url));
 
-/**
- * `npm test` runs the files whose names begin so, except the long ones. A name that ends with a
- * slash also leaves out those that run whole stores.
- */
-export const quickFiles: readonly string[] = [
-  // The promises of a plain store and of a cluster, and a store against a map.
-  ...['promises/plain.', 'promises/connect.', 'promises/lists.', 'model/model.'],
-  // The contracts of log, state, coding, consensus, transactions and wire.
-  ...['storage/wal/', 'storage/state/', 'runtime/kernel/', 'protocols/consensus/'],
-  ...[
-    'protocols/transaction/',
-    'modules/',
-    'network/frames/',
-    'network/session/',
-    'cluster/router/',
-  ],
-  // Seeds of every simulated world but the slow one of nodes.
-  ...['simulation/seeds.', 'simulation/engine/', 'simulation/values/'],
-  ...['simulation/sagas/', 'simulation/transactions/'],
-  // The stores that each release has written.
-  'release/folders/folders.',
-  // Power cuts.
-  'crash/wal-crashes.',
-  // The rules of the tree and of the manual, and the cost of this list.
-  ...['tidy/tidy.', 'manual/', 'scenario/reference.', 'runner/schedule.'],
-];
-
-/** These would each take a twentieth of `npm test`. They are in the suite `files`. */
-const slowFiles: readonly string[] = [
-  'protocols/consensus/log-choice.test.js',
-  'protocols/consensus/scripted-storm.test.js',
-  'protocols/transaction/two-phase/losses.test.js',
-  'runtime/kernel/coder.test.js',
-  'storage/state/kv/key-value-store-leveldb.test.js',
-  'storage/wal/system-errors.test.js',
-];
-
 /** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */
 const virtualTime =
   /^(simulation\/|protocols\/consensus\/|storage\/blob\/blob-crash|crash\/(engine|device|repair|wal)-)/;
@@ -68,28 +33,21 @@ const usualSeconds = { long: 60, own: 15, shared: 2 };
 const host = fileURLToPath(new URL('./host.js', import.meta.url));
 
 export function findTestFiles(root: string): TestFile[] {
-  const folder = resolve(root);
-  const files: TestFile[] = [];
-  for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile() || !entry.name.endsWith('.test.js')) continue;
-    const path = join(entry.parentPath, entry.name);
-    const name = relative(folder, path).split(sep).join('/');
-    if (name.includes('node_modules/')) continue;
-    files.push(describe(name, path, readFileSync(path, 'utf8')));
-  }
-  return files.sort((a, b) => (a.name < b.name ? -1 : 1));
+  const files = globSync('**/*.test.js', { cwd: root, exclude: ['**/node_modules/**'] })
+    .map((name) => describe(name.replaceAll(sep, '/'), resolve(root, name)))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const quick = chooseQuick(files, readCosts());
+  return files.map((file) => (quick.has(file.name) ? { ...file, suite: 'quick' } : file));
 }
 
-function describe(name: string, path: string, source: string): TestFile {
+function describe(name: string, path: string): TestFile {
+  const source = readFileSync(path, 'utf8');
   const says = (word: string): boolean => new RegExp(`^// ${word}: \\S`, 'm').test(source);
-  const [isRealTime, isLong] = [says('real-time'), says('long')];
+  const [isRealTime, isLong, isAlways] = [says('real-time'), says('long'), says('always')];
   const runsStores = isRealTime || says('virtual-time');
-  const isListed = (start: string) =>
-    name.startsWith(start) && !(runsStores && start.endsWith('/'));
-  const isQuick = quickFiles.some(isListed) && !slowFiles.includes(name);
-  const suite = isLong ? 'long' : isQuick ? 'quick' : isRealTime ? 'real-time' : 'files';
+  const suite = isLong ? 'long' : isRealTime ? 'real-time' : 'files';
   const hasOwnProcess = runsStores || isLong || says('own process');
-  return { name, path, suite, isRealTime, runsStores, hasOwnProcess };
+  return { name, path, suite, isLong, isAlways, isRealTime, runsStores, hasOwnProcess };
 }
 
 /**
@@ -123,6 +81,7 @@ function partOfGroup(name: string, files: readonly TestFile[]): Part {
   return {
     name,
     command: [process.execPath, host, ...files.map(({ path }) => path)],
+    files: files.map((file) => file.name),
     kind: 'tests',
     category: files.every((file) => virtualTime.test(file.name)) ? 'virtual' : 'shared',
     failsAssertions: true,

@@ -5,7 +5,7 @@
  */
 import { relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { fileHeading } from './counts.js';
+import { fileEnding, fileHeading } from './counts.js';
 
 // With these globals, `test.run()` only queues its tests, as under uvu's own command.
 const queue: unknown[] = [];
@@ -16,9 +16,11 @@ let hasFailed = false;
 // Test files read their own arguments.
 for (const path of process.argv.splice(2)) {
   console.log(`${fileHeading}${relative('.', path)}`);
+  const beganMs = performance.now();
   queue.splice(0, queue.length, [null]);
   await import(pathToFileURL(path).href);
   await exec();
+  console.log(`${fileEnding}${Math.ceil(performance.now() - beganMs)} ms`);
   hasFailed ||= process.exitCode !== 0;
 }
 process.exitCode = hasFailed ? 1 : 0;

@@ -6,6 +6,8 @@ export interface Part {
   readonly name: string;
   /** The program and its arguments. It runs in the root of the repository. */
   readonly command: readonly string[];
+  /** The names of the test files that share this process, in their order. */
+  readonly files?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** `tests`: prints uvu's summary or TAP. `script`: passes by its exit code. */
   readonly kind: 'tests' | 'script';

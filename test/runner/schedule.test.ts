@@ -1,16 +1,17 @@
 /** The schedule of parts, on a virtual clock, and the table of suites that it is given. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { recordCosts, withCosts } from './costs.js';
-import { noCounts } from './counts.js';
-import { findTestFiles, quickFiles, testRoot } from './discover.js';
+import { type Costs, recordCosts, withCosts } from './costs.js';
+import { fileEnding, noCounts } from './counts.js';
+import { findTestFiles, testRoot } from './discover.js';
 import { repository } from './execute.js';
 import type { Part, PartResult } from './part.js';
 import { Passes } from './passes.js';
+import { chooseQuick } from './quick.js';
 import { failUnfinished, longestFirst, runParts } from './schedule.js';
 import { ciSuites, dailySuites, needsOfCi, nightlySuites } from './suites.js';
 
@@ -99,15 +100,34 @@ test('on a host that is three times slower, the deadline fails no part', async (
   assert.equal(new Set(results.map(({ verdict }) => verdict)), new Set(['passed', 'cut']));
 });
 
-test('npm test takes under 5 minutes by the recorded costs, and no rule is idle', async () => {
+test('npm test reaches every folder, in under 3 minutes by the recorded costs', async () => {
   const quick = withCosts(daily.find(({ name }) => name === 'quick')?.parts ?? []);
   const { now } = await simulate(longestFirst(quick), Number.POSITIVE_INFINITY);
-  assert.ok(now < 5 * 60, `${now} s: shorten quickFiles in discover.ts`);
-  const names = findTestFiles(testRoot).flatMap(({ name, suite }) =>
-    suite === 'quick' ? name : [],
-  );
-  const idle = quickFiles.filter((start) => !names.some((name) => name.startsWith(start)));
-  assert.equal(idle, []);
+  assert.ok(now < 3 * 60, `${now} s: shorten its longest parts`);
+  const files = findTestFiles(testRoot);
+  const foldersOf = (some: typeof files) => new Set(some.map(({ path }) => dirname(path)));
+  assert.equal(foldersOf(files.filter(({ suite }) => suite === 'quick')), foldersOf(files));
+});
+
+test('npm test takes quick, new and marked files, or else the quickest of a folder', () => {
+  const rows: [name: string, seconds: number | null, isChosen: boolean][] = [
+    ['a/quick', 1, true],
+    ['a/new', null, true],
+    ['a/slow', 2, false],
+    ['a/always', 60, true],
+    ['a/long', null, false],
+    ['a/b/long', 3, false],
+    ['a/b/slower', 9, false],
+    ['a/b/slow', 5, true],
+    ['c/long', 90, true],
+  ];
+  const files = rows.map(([name]) => {
+    return { name, isLong: name.endsWith('long'), isAlways: name.endsWith('always') };
+  });
+  const costs: Costs = new Map();
+  for (const [name, seconds] of rows) if (seconds !== null) costs.set(name, seconds);
+  const wanted = rows.flatMap(([name, , isChosen]) => (isChosen ? name : []));
+  assert.equal([...chooseQuick(files, costs)], wanted);
 });
 
 test('test:all takes under 85 minutes by the recorded costs', async () => {
@@ -148,6 +168,16 @@ test('a record takes the times of passes, and keeps those of other parts that ex
   const results = verdicts.map((verdict) => resultOf(partOf(verdict, 2), verdict, 20.5));
   recordCosts([...results.map(({ part }) => part), partOf('idle', 2)], results, path);
   assert.equal(JSON.parse(readFileSync(path, 'utf8')), { cut: 9, failed: 9, idle: 9, passed: 21 });
+});
+
+test('a record names the slow files of a shared process', () => {
+  const path = join(temporaryFolder(), 'costs.json');
+  writeFileSync(path, JSON.stringify({ faster: 9 }));
+  const part = partOf('folder', 2, { files: ['faster', 'slower'] });
+  const output = [1_500, 8_500].map((ms) => `${fileEnding}${ms} ms\n`).join('');
+  // The background worker had the processor for half of the time.
+  recordCosts([part], [{ ...resultOf(part, 'passed', 5), output }], path);
+  assert.equal(JSON.parse(readFileSync(path, 'utf8')), { folder: 5, slower: 5 });
 });
 
 test.run();
