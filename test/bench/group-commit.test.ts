@@ -12,10 +12,12 @@ import {
 } from '../../bench/wal/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { testIf } from '../runner/skip.js';
 
 const folder = temporaryFolder();
 const compiled = compileGroupCommit(folder);
-if (compiled.kind === 'skipped') process.stdout.write(`${compiled.reason}\n`);
+const program = compiled.kind === 'compiled' ? compiled.program : '';
+const testCompiled = testIf(program !== '', 'a C compiler on Linux');
 
 const short: GroupCommitRun = {
   mode: 'handoff',
@@ -27,17 +29,11 @@ const short: GroupCommitRun = {
   fileMiB: 2,
 };
 
-/** Does nothing where there is no compiler, which the line above says. */
-async function run(program: string | null, options: GroupCommitRun) {
-  return program === null ? null : runGroupCommit(program, folder, options);
-}
-
-const program = compiled.kind === 'compiled' ? compiled.program : null;
+const run = (options: GroupCommitRun) => runGroupCommit(program, folder, options);
 
 for (const mode of ['handoff', 'ideal'] as const) {
-  test(`${mode} makes records durable and counts each once`, async () => {
-    const sample = await run(program, { ...short, mode });
-    if (sample === null) return;
+  testCompiled(`${mode} makes records durable and counts each once`, async () => {
+    const sample = await run({ ...short, mode });
     assert.ok(sample.operations > 0);
     assert.ok(sample.elapsedMs > 0);
     assert.ok(sample.p50Us > 0 && sample.p50Us <= sample.p99Us);
@@ -46,18 +42,17 @@ for (const mode of ['handoff', 'ideal'] as const) {
   });
 }
 
-test('more in flight than a batch can hold is cut into several batches', async () => {
-  const sample = await run(program, { ...short, inFlight: 4096, payloadBytes: 1024, fileMiB: 16 });
-  if (sample !== null) assert.ok(sample.operations > 0);
+testCompiled('more in flight than a batch can hold is cut into several batches', async () => {
+  const sample = await run({ ...short, inFlight: 4096, payloadBytes: 1024, fileMiB: 16 });
+  assert.ok(sample.operations > 0);
 });
 
-test('the file is gone afterwards', () => {
+testCompiled('the file is gone afterwards', () => {
   assert.not.ok(fs.existsSync(path.join(folder, 'group-commit.log')));
 });
 
-test('batches lie at 4 KiB boundaries with checksums that another CRC32C confirms', () => {
+testCompiled('batches lie at 4 KiB boundaries with checksums that another CRC32C confirms', () => {
   // 5 ms of one record in flight: the first batch of the file is a header and one record.
-  if (program === null) return;
   const bytes = firstBlock(program);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   assert.is(view.getUint32(4, true), 1, 'records in the batch');

@@ -50,7 +50,7 @@ async function restored({ site, own }: Trial, backup: string): Promise<Themis> {
 }
 
 /** On Windows, a symbolic link needs a privilege. */
-const withLinks = process.platform === 'win32' ? { forms: [] } : {};
+const withLinks = process.platform === 'win32' ? { lacks: 'Unix' } : {};
 
 export const backup: Topic = {
   // `call` overwrites the options of the backup and of the restore at once.

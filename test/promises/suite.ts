@@ -8,6 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis, ThemisSnapshot } from '../../src/index.js';
+import { skip } from '../runner/skip.js';
 import { meantIn } from './differences.js';
 import { changing, type Form, openBy, Site } from './forms.js';
 import { spreadKeys } from './keys.js';
@@ -54,6 +55,7 @@ export function runPromises(form: Form, inSublevel?: InSublevel): void {
     await site.close();
   });
   const run = async ([name, check]: Named): Promise<void> => {
+    if (check.lacks !== undefined) return skip(name, check.lacks);
     const trial = () => runTrial(site, check, changes);
     await (changes?.during(name, check.movesMax ?? Infinity, trial) ?? trial());
   };

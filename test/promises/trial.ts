@@ -30,6 +30,8 @@ export interface Trial {
 export interface Marks {
   /** Default: all. */
   readonly forms?: readonly Form[];
+  /** Something that it needs and this machine lacks. It is reported as skipped. */
+  readonly lacks?: string;
   /** Waits for many seconds, so it runs beside the next promises, with handles of its own. */
   readonly isSlow?: boolean;
   /** In a topic that runs side by side: it is heavy, or restarts or counts what all share. */

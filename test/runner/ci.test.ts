@@ -32,9 +32,9 @@ function runCi(steps: Partial<typeof passing>) {
 }
 
 for (const [what, steps, verdict] of [
-  ['all passes', {}, '12 passed, 0 failed, 1 skipped'],
+  ['all passes', {}, '12 passed, 0 failed'],
   ['the build fails', { ci: 'false' }, '0 passed, 1 failed'],
-  ['the linter fails', { lint: 'false' }, '12 passed, 1 failed, 1 skipped'],
+  ['the linter fails', { lint: 'false' }, '12 passed, 1 failed'],
   ['tests fail', { 'test:all': 'echo "3 passed, 2 failed"; false' }, '3 passed, 2 failed'],
   ['the runner crashes', { 'test:all': 'echo crash; false' }, '0 passed, 1 failed'],
 ] as const) {
@@ -44,6 +44,10 @@ for (const [what, steps, verdict] of [
     assert.is(status, verdict.includes(' 0 failed') ? 0 : 1);
   });
 }
+
+test('CI counts the skipped tests before its last line', () => {
+  assert.match(runCi({}).stdout, /, with 1 skipped:\n12 passed, 0 failed\n$/);
+});
 
 test('CI names no suite or part, and ends within 75 minutes', () => {
   assert.match(runCi({}).stdout, /^run --silent test:all -- --ci --install --minutes 7[0-5]$/m);

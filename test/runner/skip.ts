@@ -3,9 +3,17 @@ import { test } from 'uvu';
 
 export type Register = (title: string, run: () => Promise<void> | void) => void;
 
-/** Returns `test` if the need is met. counts.ts reads the line of a skipped test. */
+/** For a test that finds out what it lacks only as it runs. counts.ts reads the line. */
+export function skip(title: string, need: string): void {
+  console.log(`skip: ${title}: needs ${need}`);
+}
+
+/** Returns `test` if the need is met. */
 export function testIf(isMet: boolean, need: string): Register {
   return (title, run) => {
-    test(title, isMet ? run : () => console.log(`skip: ${title}: needs ${need}`));
+    test(title, isMet ? run : () => skip(title, need));
   };
 }
+
+export const testLinux = testIf(process.platform === 'linux', 'Linux');
+export const testUnix = testIf(process.platform !== 'win32', 'Unix');

@@ -7,6 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { deno, describeNeed, isMet, needs } from '../runner/needs.js';
+import { type Register, testLinux } from '../runner/skip.js';
 
 const bundle = new URL('../../bundle/index.js', import.meta.url);
 
@@ -49,12 +50,22 @@ const locking = `
 for (const [name, options] of Object.entries(forms)) {
   testProgram(`${name}: a store reopens, and the program ends`, program, 'read back', options);
 }
-if (process.platform === 'linux') {
-  testProgram('without the addon, a refused open leaves the lock', locking, 'true true');
-}
+testProgram(
+  'without the addon, a refused open leaves the lock',
+  locking,
+  'true true',
+  {},
+  testLinux,
+);
 
-function testProgram(name: string, text: string, printed: string, options = {}): void {
-  test(name, () => {
+function testProgram(
+  name: string,
+  text: string,
+  printed: string,
+  options = {},
+  register: Register = test,
+): void {
+  register(name, () => {
     if (!isMet(needs.deno)) {
       return console.log(`skip: ${name} under Deno: needs ${describeNeed(needs.deno)}`);
     }

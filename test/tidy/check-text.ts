@@ -55,6 +55,16 @@ const bans: readonly Ban[] = [
     say: 'a test that passes without the addon; use testAddon',
     holds: (path) => path.startsWith('test/'),
   },
+  {
+    pattern: /\bif \(.*(?:process\.(?:platform|arch|getuid)|spawnSync\().*\) (?:return|continue);/g,
+    say: 'a test that passes where it cannot run; use testIf or skip',
+    holds: (path) => path.endsWith('.test.ts'),
+  },
+  {
+    pattern: /\bif \(.*\) \{\s+test\w*\(/g,
+    say: 'a test that is not registered everywhere; use testIf',
+    holds: (path) => path.endsWith('.test.ts'),
+  },
   { pattern: /\bexport default\b/g, say: 'a default export; name it' },
   {
     pattern: /\bnew Error\(/g,

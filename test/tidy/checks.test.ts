@@ -295,6 +295,13 @@ rejects(
   'test/a.ts:1: a skip without a name; use testIf',
   'test/a.ts:2: a test that passes without the addon; use testAddon',
 );
+rejects(
+  checkBanned,
+  'a silent skip on another platform',
+  { 'test/a.test.ts': 'if (process.platform !== linux) return;\nif (isLinux) {\n  test(a);\n}' },
+  'test/a.test.ts:1: a test that passes where it cannot run; use testIf or skip',
+  'test/a.test.ts:2: a test that is not registered everywhere; use testIf',
+);
 accepts(checkBanned, 'what only looks banned', {
   'src/storage/wal/a.ts':
     "// any of these: new Error( Date.now(\nif (!a && b !== c) AbortSignal.any([x]);\nf('x!', `any ${y} !`, /any!/);",

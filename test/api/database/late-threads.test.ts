@@ -8,8 +8,9 @@ import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { testAddon } from '../../fixtures/addon.js';
+import { hasAddon, testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { testIf } from '../../runner/skip.js';
 
 const entry = new URL('../../../bundle/index.js', import.meta.url).href;
 /** Five of them move the state to its thread. */
@@ -136,10 +137,9 @@ testAddon(
   },
 );
 
-testAddon(
+testIf(hasAddon && process.platform !== 'win32', 'the addon and Unix')(
   'without a working directory the first write waits, and later ones are refused',
   async () => {
-    if (process.platform === 'win32') return;
     const folder = await closedStore();
     const body = `const fs = process.getBuiltinModule('node:fs');
     const release = process.argv[1] + '-release';

@@ -11,14 +11,13 @@ import { RpcClient } from '../../../src/network/rpc/index.js';
 import { nodeTimers } from '../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { checkHealth } from '../../network/rpc/rpc-fixture.js';
-import { testIf } from '../../runner/skip.js';
+import { testLinux } from '../../runner/skip.js';
 import { program } from '../../tools/cli/spawn-cli.js';
 import { freeAddresses } from './free-ports.js';
 
 const limit = 256;
-const onLinux = testIf(process.platform === 'linux', 'Linux');
 
-onLinux('clients leave a node the descriptors for its files, and it says so once', async () => {
+testLinux('clients leave a node the descriptors for its files, and it says so once', async () => {
   const [address = ''] = await freeAddresses(1);
   const flags = `--dir n --listen ${address} --insecure --shards 1 --segment-bytes 8MiB`;
   const script = `ulimit -n ${limit}; exec "$0" "$1" node ${flags}`;

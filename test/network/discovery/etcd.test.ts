@@ -29,6 +29,7 @@ import {
 } from '../../../src/runtime/io/index.js';
 import { freePorts } from '../../../src/tools/chaos/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { testIf } from '../../runner/skip.js';
 import { authority, issueAuthority, issueFor, node } from '../security/certificates.js';
 
 const calls = nodeJsonCalls();
@@ -137,81 +138,79 @@ function watchedLists(place: string): {
   };
 }
 
-if (spawnSync('etcd', ['--version']).status === 0) {
-  test('with users and certificates, clients see nodes come and go', async () => {
-    const folder = temporaryFolder();
-    const [port = 0, peerPort = 0, closedPort = 0] = await freePorts(3);
-    for (const [name, text] of Object.entries({ ...secrets, right: 'right\n', wrong: 'wrong' })) {
-      writeFileSync(join(folder, name), text);
+const testEtcd = testIf(spawnSync('etcd', ['--version']).status === 0, 'etcd');
+
+testEtcd('with users and certificates, clients see nodes come and go', async () => {
+  const folder = temporaryFolder();
+  const [port = 0, peerPort = 0, closedPort = 0] = await freePorts(3);
+  for (const [name, text] of Object.entries({ ...secrets, right: 'right\n', wrong: 'wrong' })) {
+    writeFileSync(join(folder, name), text);
+  }
+  const etcd = await startEtcd(folder, port, peerPort);
+  try {
+    await addUsers(port);
+    // Nothing listens on the first host.
+    const hosts = `etcds:127.0.0.1:${closedPort},127.0.0.1:${port}`;
+    const tls = `ca=${folder}/ca&cert=${folder}/cert&key=${folder}/key`;
+    const login = `user=themis&passwordFile=${folder}`;
+    const place = `${hosts}/shop?${tls}&${login}/right`;
+    assert.equal(await resolverOf([place], deps).resolve(new AbortController().signal), []);
+    await ask(port, 'auth/enable', {});
+    const refused: readonly (readonly [string, RegExp])[] = [
+      [`/shop?${tls}&${login}/wrong`, /^THEMIS_CONFIG_INVALID .*invalid user ID or password/],
+      [`/bank?${tls}&${login}/right`, /^THEMIS_CONFIG_INVALID .*permission denied/],
+      [`/shop?${tls}`, /^THEMIS_CONFIG_INVALID .*permission denied/],
+      [`/shop?ca=${folder}/ca&${login}/right`, /^THEMIS_UNAVAILABLE No member of etcd answers/],
+      [`/shop?${login}/right`, /^THEMIS_UNAVAILABLE .*certificate/],
+    ];
+    for (const [rest, expected] of refused) {
+      const lookup = resolverOf([hosts + rest], deps).resolve(new AbortController().signal);
+      assert.match(
+        await lookup.then(String, (error) => `${error.code} ${error.message}`),
+        expected,
+      );
     }
-    const etcd = await startEtcd(folder, port, peerPort);
-    try {
-      await addUsers(port);
-      // Nothing listens on the first host.
-      const hosts = `etcds:127.0.0.1:${closedPort},127.0.0.1:${port}`;
-      const tls = `ca=${folder}/ca&cert=${folder}/cert&key=${folder}/key`;
-      const login = `user=themis&passwordFile=${folder}`;
-      const place = `${hosts}/shop?${tls}&${login}/right`;
-      assert.equal(await resolverOf([place], deps).resolve(new AbortController().signal), []);
-      await ask(port, 'auth/enable', {});
-      const refused: readonly (readonly [string, RegExp])[] = [
-        [`/shop?${tls}&${login}/wrong`, /^THEMIS_CONFIG_INVALID .*invalid user ID or password/],
-        [`/bank?${tls}&${login}/right`, /^THEMIS_CONFIG_INVALID .*permission denied/],
-        [`/shop?${tls}`, /^THEMIS_CONFIG_INVALID .*permission denied/],
-        [`/shop?ca=${folder}/ca&${login}/right`, /^THEMIS_UNAVAILABLE No member of etcd answers/],
-        [`/shop?${login}/right`, /^THEMIS_UNAVAILABLE .*certificate/],
-      ];
-      for (const [rest, expected] of refused) {
-        const lookup = resolverOf([hosts + rest], deps).resolve(new AbortController().signal);
-        assert.match(
-          await lookup.then(String, (error) => `${error.code} ${error.message}`),
-          expected,
-        );
-      }
-      const address = must(etcdAddressOf(place), 'an address');
-      let renew = (): void => undefined;
-      const renewals: Timers = Object.assign(Object.create(timers), {
-        after: timers.after.bind(timers),
-        every: (delayMs: number, task: () => void) => {
-          renew = task;
-          return timers.every(delayMs, task);
-        },
-      });
-      const announce = (node: string, zone: string | null): EtcdAnnouncement =>
-        new EtcdAnnouncement({ ...deps, timers: renewals }, address, { address: node, zone });
-      const first = announce('10.0.0.1:7101', 'a');
-      // More than a page of other keys comes before those of the nodes.
-      const gateway = new EtcdGateway(deps, address);
-      const call = (path: string, body: object) =>
-        gateway.call(path, body, new AbortController().signal);
-      const puts = Array.from({ length: limits.endpointsMax + 1 }, (_, at) => {
-        return { request_put: { key: btoa(`/shop/0/10.0.0.9:${at + 1}`) } };
-      });
-      await call('/v3/kv/txn', { success: puts });
-      const resolver = resolverOf([place], deps);
-      while ((await resolver.resolve(new AbortController().signal)).length === 0) {
-        assert.is(first.failure, null);
-      }
-      const lists = watchedLists(place);
-      await lists.start;
-      assert.is(await lists.next(), '10.0.0.1:7101=a');
-      const second = announce('10.0.0.2:7101', null);
-      assert.is(await lists.next(), '10.0.0.1:7101=a,10.0.0.2:7101=null');
-      await call('/v3/kv/deleterange', { key: btoa('/shop/10.0.0.2:7101') });
-      assert.is(await lists.next(), '10.0.0.1:7101=a');
-      renew();
-      assert.is(await lists.next(), '10.0.0.1:7101=a,10.0.0.2:7101=null');
-      await first.end();
-      assert.is(await lists.next(), '10.0.0.2:7101=null');
-      lists.stop();
-      await second.end();
-    } finally {
-      await etcd.stop();
-      rmSync(folder, { recursive: true });
+    const address = must(etcdAddressOf(place), 'an address');
+    let renew = (): void => undefined;
+    const renewals: Timers = Object.assign(Object.create(timers), {
+      after: timers.after.bind(timers),
+      every: (delayMs: number, task: () => void) => {
+        renew = task;
+        return timers.every(delayMs, task);
+      },
+    });
+    const announce = (node: string, zone: string | null): EtcdAnnouncement =>
+      new EtcdAnnouncement({ ...deps, timers: renewals }, address, { address: node, zone });
+    const first = announce('10.0.0.1:7101', 'a');
+    // More than a page of other keys comes before those of the nodes.
+    const gateway = new EtcdGateway(deps, address);
+    const call = (path: string, body: object) =>
+      gateway.call(path, body, new AbortController().signal);
+    const puts = Array.from({ length: limits.endpointsMax + 1 }, (_, at) => {
+      return { request_put: { key: btoa(`/shop/0/10.0.0.9:${at + 1}`) } };
+    });
+    await call('/v3/kv/txn', { success: puts });
+    const resolver = resolverOf([place], deps);
+    while ((await resolver.resolve(new AbortController().signal)).length === 0) {
+      assert.is(first.failure, null);
     }
-  });
-} else {
-  console.log('skip: discovery in etcd: needs etcd');
-}
+    const lists = watchedLists(place);
+    await lists.start;
+    assert.is(await lists.next(), '10.0.0.1:7101=a');
+    const second = announce('10.0.0.2:7101', null);
+    assert.is(await lists.next(), '10.0.0.1:7101=a,10.0.0.2:7101=null');
+    await call('/v3/kv/deleterange', { key: btoa('/shop/10.0.0.2:7101') });
+    assert.is(await lists.next(), '10.0.0.1:7101=a');
+    renew();
+    assert.is(await lists.next(), '10.0.0.1:7101=a,10.0.0.2:7101=null');
+    await first.end();
+    assert.is(await lists.next(), '10.0.0.2:7101=null');
+    lists.stop();
+    await second.end();
+  } finally {
+    await etcd.stop();
+    rmSync(folder, { recursive: true });
+  }
+});
 
 test.run();

@@ -21,6 +21,8 @@ testAddon('the contract covers the tiers of the addon', () =>
   assert.ok(tiers.includes('addon/scalar')),
 );
 
+testAddon('the addon has tiers for the contract', () => assert.ok(nativeAddon?.kernels.length));
+
 for (const tier of tiers.filter((name) => name.startsWith('addon/'))) {
   kernelContract(test, loadKernel({ force: tier }).kernel);
 }

@@ -7,7 +7,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasAddon, testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
+import { testIf, testUnix } from '../../runner/skip.js';
 import { addonFile, root } from './addon-file.js';
 
 interface Outcome {
@@ -37,9 +37,8 @@ function buildWithoutTools(
 }
 
 /** These tests link folders, and expect the tools of Unix to be missed. */
-const onUnix = testIf(process.platform !== 'win32', 'Unix');
 
-onUnix('without a compiler one line says so, and the installation goes on', () => {
+testUnix('without a compiler one line says so, and the installation goes on', () => {
   const folder = temporaryFolder();
   const { status, output } = buildWithoutTools(folder, {});
   assert.is(output, 'themis: no C++ compiler found, using the portable kernel\n');
@@ -47,7 +46,7 @@ onUnix('without a compiler one line says so, and the installation goes on', () =
   assert.is(existsSync(join(folder, 'build/Release/themis.node')), false);
 });
 
-onUnix('THEMIS_REQUIRE_NATIVE=1 turns that into a failure', () => {
+testUnix('THEMIS_REQUIRE_NATIVE=1 turns that into a failure', () => {
   const folder = temporaryFolder();
   const { status, output } = buildWithoutTools(folder, { THEMIS_REQUIRE_NATIVE: '1' });
   assert.is(status, 1);
@@ -65,7 +64,7 @@ for (const [builder, tools] of [
   ['CMake', ['g++', 'make', 'cmake']],
   ['node-gyp', ['c++', 'make', 'python3']],
 ] as const) {
-  onUnix(`an addon that does not compile fails the installation, with ${builder}`, () => {
+  testUnix(`an addon that does not compile fails the installation, with ${builder}`, () => {
     const folder = temporaryFolder();
     const bin = join(folder, 'bin');
     mkdirSync(bin);
@@ -98,7 +97,7 @@ testAddon('an addon newer than its sources is packed and not built again', () =>
   assert.ok(existsSync(join(folder, 'prebuilds', platform, 'themis.node')));
 });
 
-onUnix('a release is refused before it compiles, with every tool that is missing', () => {
+testUnix('a release is refused before it compiles, with every tool that is missing', () => {
   const { status, output } = buildWithoutTools(temporaryFolder(), {}, ['release.mjs']);
   assert.is(status, 1);
   for (const name of ['linux-x64', 'linux-arm64', 'win32-x64']) {
@@ -110,7 +109,7 @@ onUnix('a release is refused before it compiles, with every tool that is missing
   assert.match(output, /no CMake found(.*\n)+.*qemu-user/);
 });
 
-onUnix(
+testUnix(
   'a tarball that lacks a promised platform, or has a bad file for macOS, is no release',
   () => {
     const folder = temporaryFolder();

@@ -14,6 +14,7 @@ import { restoreFrom } from '../../../src/api/database/restore.js';
 import { codeOf, MiB } from '../../../src/runtime/base/index.js';
 import { sourceOfStore } from '../../../src/store/backup/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { skip } from '../../runner/skip.js';
 
 const root = temporaryFolder();
 const film = 'film '.repeat(50_000);
@@ -121,11 +122,13 @@ test('a sound source has no findings, and stays as it is', async () => {
   }
 });
 
-test('a backup to a full disk is refused, and goes on when there is space', async () => {
+const onFullDisk = 'a backup to a full disk is refused, and goes on when there is space';
+
+test(onFullDisk, async () => {
   const disk = path.join(root, 'disk');
   fs.mkdirSync(disk);
   const mount = ['-t', 'tmpfs', '-o', 'size=16m,nosuid,nodev', 'themis-test', disk];
-  if (spawnSync('mount', mount).status !== 0) return; // Needs root, on Linux.
+  if (spawnSync('mount', mount).status !== 0) return skip(onFullDisk, 'the right to mount');
   const db = await open(path.join(root, 'source'));
   try {
     const filler = path.join(disk, 'filler');

@@ -5,6 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/api/database/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { testIf } from '../../runner/skip.js';
 import { finished, runCli, startCli } from './spawn-cli.js';
 
 test('put, get, scan, delete and status, each in a process of its own', async () => {
@@ -54,17 +55,19 @@ test('the null device as stdin is no value', async () => {
   assert.is((await runCli(['put', 'k', '--dir', 'd'], { cwd, stdin: '' })).exit, 0);
 });
 
-test('output that finds no space is reported once', async () => {
-  const cwd = temporaryFolder();
-  await runCli(['put', 'k', 'v', '--dir', 'd'], { cwd });
-  if (!fs.existsSync('/dev/full')) return;
-  const full = fs.openSync('/dev/full', 'w');
-  const { exit, err } = await runCli(['get', 'k', '--dir', 'd'], { cwd, stdout: full });
-  const silent = await runCli(['--help'], { cwd, stdout: full, stderr: full });
-  fs.closeSync(full);
-  assert.equal([exit, silent.exit], [1, 1]);
-  assert.match(err, /^themis: THEMIS_IO: The output cannot be written: ENOSPC[^\n]+\n$/);
-});
+testIf(fs.existsSync('/dev/full'), '/dev/full')(
+  'output that finds no space is reported once',
+  async () => {
+    const cwd = temporaryFolder();
+    await runCli(['put', 'k', 'v', '--dir', 'd'], { cwd });
+    const full = fs.openSync('/dev/full', 'w');
+    const { exit, err } = await runCli(['get', 'k', '--dir', 'd'], { cwd, stdout: full });
+    const silent = await runCli(['--help'], { cwd, stdout: full, stderr: full });
+    fs.closeSync(full);
+    assert.equal([exit, silent.exit], [1, 1]);
+    assert.match(err, /^themis: THEMIS_IO: The output cannot be written: ENOSPC[^\n]+\n$/);
+  },
+);
 
 test('a reader that goes away ends the program quietly', async () => {
   const cwd = temporaryFolder();

@@ -5,6 +5,7 @@ import { type FileSystem, nodeFileSystem } from '../../../src/runtime/io/index.j
 import { readWholeFile } from '../../../src/tools/cli/common/read-file.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 import { codeThrown } from '../../fixtures/failures.js';
+import { testLinux } from '../../runner/skip.js';
 import { Machine } from './in-process.js';
 
 test('files of all sizes come back whole', () => {
@@ -36,8 +37,7 @@ test('short reads and sizes that are not true lose nothing', () => {
   assert.equal(readWholeFile(liar, '/f'), bytes);
 });
 
-test('files below /proc, which say that they are empty, are read', () => {
-  if (process.platform !== 'linux') return;
+testLinux('files below /proc, which say that they are empty, are read', () => {
   const text = readWholeFile(nodeFileSystem(), '/proc/self/mounts').toString('utf8');
   assert.match(text, / \/proc /);
 });

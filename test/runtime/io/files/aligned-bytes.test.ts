@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../../src/runtime/base/index.js';
 import { alignedBytes } from '../../../../src/runtime/io/index.js';
+import { testLinux } from '../../../runner/skip.js';
 
 test('alignedBytes gives zeroed shared bytes of the wished length', () => {
   for (const length of [0, 1, 65_536, 65_537, 1_000_000]) {
@@ -17,15 +18,13 @@ test('alignedBytes gives zeroed shared bytes of the wished length', () => {
 
 // That the addresses please O_DIRECT is in the contract of file systems, on the node twin.
 
-if (process.platform === 'linux') {
-  test('alignedBytes takes no more address space than its length', () => {
-    const before = addressSpace();
-    const bytes = Array.from({ length: 8 }, () => alignedBytes(MiB));
-    const taken = addressSpace() - before;
-    assert.is(bytes.length, 8);
-    assert.ok(taken < 64 * MiB, `${taken / MiB} MiB`);
-  });
-}
+testLinux('alignedBytes takes no more address space than its length', () => {
+  const before = addressSpace();
+  const bytes = Array.from({ length: 8 }, () => alignedBytes(MiB));
+  const taken = addressSpace() - before;
+  assert.is(bytes.length, 8);
+  assert.ok(taken < 64 * MiB, `${taken / MiB} MiB`);
+});
 
 /** Of this process, in bytes. */
 function addressSpace(): number {

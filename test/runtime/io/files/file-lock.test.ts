@@ -7,9 +7,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { lockFile } from '../../../../src/runtime/io/files/file-lock.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { testIf, testUnix } from '../../../runner/skip.js';
 
-test('only a lock of another holder means that the file is in use', () => {
-  if (process.platform === 'darwin') return;
+const testAddonLock = testIf(process.platform !== 'darwin', 'another system than macOS');
+
+testAddonLock('only a lock of another holder means that the file is in use', () => {
   const folder = temporaryFolder();
   const answer = (name: keyof typeof constants.errno) =>
     lockFile(join(folder, 'LOCK'), () => -constants.errno[name]);
@@ -36,8 +38,7 @@ function lockOnMacos(name: keyof typeof constants.errno, code: string) {
   }
 }
 
-test('on macOS, a file system without locks is reported as on Linux', () => {
-  if (process.platform === 'win32') return;
+testUnix('on macOS, a file system without locks is reported as on Linux', () => {
   for (const name of ['ENOTSUP', 'EOPNOTSUPP', 'ENOLCK'] as const) {
     assert.equal(lockOnMacos(name, 'UNKNOWN'), { kind: 'refused', code: 'ENOLCK' }, name);
   }

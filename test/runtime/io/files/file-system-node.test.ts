@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { alignedBytes, nodeFileSystem } from '../../../../src/runtime/io/index.js';
 import { fileSystemContract } from '../../../contract/file-system.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { testIf, testLinux } from '../../../runner/skip.js';
 
 /** Whether the file system of the temporary folder knows O_DIRECT, asked without Themis. */
 function directHere(): boolean {
@@ -23,6 +24,7 @@ function directHere(): boolean {
 }
 
 const direct = directHere();
+const testDirect = testIf(direct, 'a file system with O_DIRECT');
 
 fileSystemContract(test, 'node', () => ({
   files: nodeFileSystem(),
@@ -52,8 +54,7 @@ test('node: new files and folders are the owner’s alone', () => {
   assert.is(fs.statSync(`${root}/d`).mode & 0o077, 0);
 });
 
-test('node: a direct write leaves nothing in the page cache to be synced', () => {
-  if (!direct) return;
+testDirect('node: a direct write leaves nothing in the page cache to be synced', () => {
   const path = `${temporaryFolder()}/f`;
   const options = { access: 'read-write', create: true, sync: 'direct' } as const;
   const handle = nodeFileSystem().open(path, options);
@@ -65,8 +66,7 @@ test('node: a direct write leaves nothing in the page cache to be synced', () =>
   assert.is((flags[0] ?? 0) & wanted, wanted);
 });
 
-test('node: a folder that the system cannot sync is as durable as it gets', () => {
-  if (process.platform !== 'linux') return;
+testLinux('node: a folder that the system cannot sync is as durable as it gets', () => {
   // Folders of /proc refuse fsync with EINVAL, as those of some network shares do.
   nodeFileSystem().syncDirectory('/proc');
   assert.throws(() => nodeFileSystem().syncDirectory('/proc/missing'), /ENOENT/);

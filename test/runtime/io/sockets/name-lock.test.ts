@@ -5,9 +5,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { claimFolder } from '../../../../src/runtime/io/sockets/name-lock.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { testLinux } from '../../../runner/skip.js';
 
-test('a folder is claimed once, until it is released', async () => {
-  if (process.platform !== 'linux') return;
+testLinux('a folder is claimed once, until it is released', async () => {
   const root = temporaryFolder();
   const [folder, alias, another] = ['a', 'b', 'c'].map((name) => join(root, name)) as [
     string,

@@ -12,6 +12,7 @@ import { loadFileLock } from '../../../../src/runtime/kernel/index.js';
 import { acquireFolderLock } from '../../../../src/store/core/folder/folder-lock.js';
 import { testAddon, testKernel } from '../../../fixtures/addon.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { testLinux } from '../../../runner/skip.js';
 import { type HolderKind, holderKinds, readAllFiles, takeFolder } from './folder-holder.js';
 
 const root = temporaryFolder();
@@ -115,8 +116,9 @@ for (const kind of ownKinds) {
     await lock.release();
   });
 
-  for (const deleted of process.platform === 'linux' ? ['lock/LOCK', 'lock'] : []) {
-    testKernel(kind)(`${kind}: a folder stays locked after ${deleted} was deleted`, async () => {
+  for (const deleted of ['lock/LOCK', 'lock']) {
+    const register = process.platform === 'linux' ? testKernel(kind) : testLinux;
+    register(`${kind}: a folder stays locked after ${deleted} was deleted`, async () => {
       const folder = freshFolder();
       const lock = await takeFolder(kind, folder);
       nodeFs.rmSync(path.join(folder, deleted), { recursive: true });
