@@ -47,7 +47,7 @@ export interface ScriptRun {
 }
 
 /** The output folder that this file was compiled into. */
-const outputFolder = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '../..');
+export const outputFolder = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '../..');
 const testSeconds = 240;
 /** Seeds by the hundred take long on a machine that does other things, too. */
 const seedsSeconds = 900;
@@ -98,7 +98,7 @@ export class Plantation {
     scriptArguments: readonly string[] = [],
     seed = 0,
   ): Promise<ScriptRun | string> {
-    const changed = this.edited(edits);
+    const changed = edited(this.#output, edits);
     if (typeof changed === 'string') return changed;
     const sources = [...changed.keys()].map((file) => [file, this.#read(file)] as const);
     try {
@@ -107,21 +107,6 @@ export class Plantation {
     } finally {
       for (const [file, text] of sources) this.#write(file, text);
     }
-  }
-
-  /** The files with the edits made; a text says which of them has no place, or several. */
-  edited(edits: readonly Edit[]): Map<string, string> | string {
-    const changed = new Map<string, string>();
-    for (const { file, find, replace } of edits) {
-      const source = changed.get(file) ?? this.#read(file);
-      const found = source.split(find).length - 1;
-      if (found !== 1) return `its place occurs ${found} times in ${file}: ${find}`;
-      changed.set(
-        file,
-        source.replace(find, () => replace),
-      );
-    }
-    return changed;
   }
 
   #read(file: string): string {
@@ -176,6 +161,22 @@ export class Plantation {
       child.on('close', (code) => resolve({ failed: code !== 0, output }));
     });
   }
+}
+
+/** The files below `folder` with the edits made, or why one edit has no single place. */
+export function edited(folder: string, edits: readonly Edit[]): Map<string, string> | string {
+  const changed = new Map<string, string>();
+  for (const { file, find, replace } of edits) {
+    if (!fs.existsSync(path.join(folder, file))) return `its file is gone: ${file}`;
+    const source = changed.get(file) ?? fs.readFileSync(path.join(folder, file), 'utf8');
+    const found = source.split(find).length - 1;
+    if (found !== 1) return `its place occurs ${found} times in ${file}: ${find}`;
+    changed.set(
+      file,
+      source.replace(find, () => replace),
+    );
+  }
+  return changed;
 }
 
 /** Null if the run without the bug has passed. */
