@@ -7,10 +7,10 @@ import * as assert from 'uvu/assert';
 import { KiB } from '../../src/runtime/base/index.js';
 import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
 import type { PublicStore } from '../../src/store/contract/index.js';
-import { clusterOptions } from '../api/database/cluster-world.js';
 import { HurriedWorld } from '../cluster/member/embedded/hurried-world.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.js';
+import { clusterOptions } from '../worlds/embedded.js';
 import {
   bytesOf,
   type Machine,

@@ -18,16 +18,16 @@ import {
   migrateReplicas,
   needsMigration,
 } from '../../src/store/core/folder/migrations.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
+import { codeOfFailure } from '../fixtures/failures.js';
+import { rejoins } from '../fixtures/state-repairs.js';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../api/database/cluster-world.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
-import { codeOfFailure } from '../fixtures/failures.js';
-import { rejoins } from '../fixtures/state-repairs.js';
+} from '../worlds/embedded.js';
 import { toFormat1 } from './old-formats.js';
 
 test.after(keepProcessAlive());

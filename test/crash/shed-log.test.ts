@@ -6,11 +6,11 @@ import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-sto
 import { codeOf, KiB, MiB, ThemisError } from '../../src/runtime/base/index.js';
 import { keepProcessAlive, SystemError } from '../../src/runtime/io/index.js';
 import { toStoredKey } from '../../src/storage/state/records/state-key.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../api/database/cluster-world.js';
 import { transferLeader } from '../cluster/member/embedded/transfer-leader.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { stateRepairs } from '../fixtures/state-repairs.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../worlds/embedded.js';
 import { copyOf, type Machine, newMachine, openOn, powerCut, statePath } from './memory-machine.js';
 
 test.after(keepProcessAlive());

@@ -1,9 +1,9 @@
 /** abstract-level's compliance suite on clients of three nodes. */
 // long: the whole suite of abstract-level a second time
 import { RemoteThemis } from '../../../src/api/database/index.js';
-import { clusterOptions, newDisk } from '../database/cluster-world.js';
+import { clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.js';
 import { runLevelSuite } from '../database/level-suite.js';
-import { type ServedCluster, serveCluster } from './served-cluster.js';
 
 interface Place {
   readonly cluster: Promise<ServedCluster>;

@@ -7,8 +7,8 @@ import { codeOf } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { virtualClock } from '../../fixtures/virtual-runtime.js';
 import { spreadKeys } from '../../promises/keys.js';
-import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
-import { serveCluster } from './served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 test.after(keepProcessAlive());
 

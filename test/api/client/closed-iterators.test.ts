@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm';
 import { test } from 'uvu';
 import { RemoteThemis, type Themis } from '../../../src/api/database/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
-import { NodeWorld } from '../../cluster/member/node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 import { clientOf } from '../server/client-of.js';
 
 setFlagsFromString('--expose-gc');

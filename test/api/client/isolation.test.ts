@@ -12,8 +12,8 @@ import type {
 import { bank, cycle } from '../../tools/checker/isolation/invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from '../../tools/checker/isolation/list-workloads.js';
 import { mustBeClean } from '../../tools/checker/verdicts.js';
-import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
-import { serveCluster } from './served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -10,8 +10,8 @@ import { codeOf, KiB } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import type { ShardService } from '../../../src/store/contract/index.js';
 import { virtualClock } from '../../fixtures/virtual-runtime.js';
-import { clusterOptions, newDisk } from '../database/cluster-world.js';
-import { serveCluster } from './served-cluster.js';
+import { clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 test.after(keepProcessAlive());
 

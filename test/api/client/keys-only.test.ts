@@ -6,8 +6,8 @@ import { RemoteThemis } from '../../../src/api/database/index.js';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { virtualClock } from '../../fixtures/virtual-runtime.js';
-import { clusterOptions, newDisk } from '../database/cluster-world.js';
-import { type ServedCluster, serveCluster } from './served-cluster.js';
+import { clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

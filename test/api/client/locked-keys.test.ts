@@ -4,8 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
-import { serveCluster } from './served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -12,8 +12,8 @@ import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.js
 import { pagesOf, type StoreEntry } from '../../../src/storage/state/index.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { Bank, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
-import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
-import { type ServedCluster, serveCluster } from './served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -10,9 +10,9 @@ import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js'
 import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { type Clock, keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { NodeWorld } from '../../cluster/member/node-world.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { nextRandom, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 import { descriptionBy } from '../server/client-of.js';
 import { clientOver } from './client-over.js';
 

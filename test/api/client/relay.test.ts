@@ -9,8 +9,8 @@ import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/inde
 import { userRange } from '../../../src/storage/state/index.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import { virtualTimers } from '../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
-import { serveCluster } from './served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

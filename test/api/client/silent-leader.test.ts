@@ -9,8 +9,8 @@ import { keepProcessAlive, within } from '../../../src/runtime/io/index.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { until, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { spreadKeys } from '../../promises/keys.js';
-import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
-import { serveCluster } from './served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 test.after(keepProcessAlive());
 

@@ -9,8 +9,8 @@ import { limits } from '../../../src/runtime/config/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { nextRandom } from '../../fixtures/virtual-runtime.js';
 import { Bank, type BankOptions, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
-import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
-import { serveCluster } from './served-cluster.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { applicationView, opened, RemoteThemis } from '../../../src/api/database/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { clusterOptions, newDisk, openOnDisk } from './cluster-world.js';
+import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
 
 test.after(keepProcessAlive());
 

@@ -18,8 +18,8 @@ import { SnapshotPins } from '../../../src/store/scans/snapshot-pins.js';
 import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
-import { serveCluster } from '../client/served-cluster.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from './cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 import { remoteDatabase } from './remote/remote-database.js';
 
 const snapshotSecondsMax = 60;

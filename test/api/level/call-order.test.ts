@@ -19,8 +19,8 @@ import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
 import { withErrorInReport } from '../../fixtures/properties.js';
 import { virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { shards, spreadKeys } from '../../promises/keys.js';
-import { serveCluster } from '../client/served-cluster.js';
-import { clusterOptions, newDisk, openOnDisk } from '../database/cluster-world.js';
+import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
+import { serveCluster } from '../../worlds/served-cluster.js';
 
 test.after(keepProcessAlive());
 

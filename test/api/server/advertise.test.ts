@@ -14,9 +14,9 @@ import {
   type NodeRecord,
 } from '../../../src/protocols/metadata/index.js';
 import { codeOf, hostPortOf, messageOf, must } from '../../../src/runtime/base/index.js';
-import { NodeWorld } from '../../cluster/member/node-world.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { until } from '../../promises/trial.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 import { freeAddresses } from './free-ports.js';
 
 test('nodes behind forwarded ports found a cluster, which lists those ports', async () => {

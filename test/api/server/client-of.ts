@@ -5,7 +5,7 @@ import type { RunningNode } from '../../../src/cluster/member/index.js';
 import type { KnownCluster } from '../../../src/network/rpc/index.js';
 import { featureLevel } from '../../../src/protocols/metadata/index.js';
 import { must } from '../../../src/runtime/base/index.js';
-import type { NodeWorld } from '../../cluster/member/node-world.js';
+import type { NodeWorld } from '../../worlds/nodes.js';
 import { clientOver } from '../client/client-over.js';
 
 export function descriptionBy(node: RunningNode): KnownCluster {

@@ -8,7 +8,7 @@ import { RemoteNode } from '../../../src/network/session/index.js';
 import { codeOf, isThemisError, must } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive, nodeTimers } from '../../../src/runtime/io/index.js';
 import type { Backend } from '../../../src/store/core/backend/backend.js';
-import { NodeWorld } from '../../cluster/member/node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 /** Lets the event loop turn so often. */
 async function turns(count: number): Promise<void> {

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { clientOf } from '../../api/server/client-of.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const key = Buffer.from('key');
 const at = (port: number): string => `127.0.0.1:${port}`;

@@ -6,7 +6,7 @@ import type { NodeProcess } from '../../../src/cluster/member/index.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { pass } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 /** Cuts the link between the leader of the only shard and a follower. Returns both. */
 async function cutAtLeader(world: NodeWorld, isOneWay: boolean) {

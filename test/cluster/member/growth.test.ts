@@ -6,7 +6,7 @@ import type { RunningNode } from '../../../src/cluster/member/index.js';
 import { clientOver } from '../../api/client/client-over.js';
 import { descriptionBy } from '../../api/server/client-of.js';
 import { pass } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 /** Replicas of each node that vote, as the leaders have committed them. */
 function loads(world: NodeWorld): number[] {

@@ -10,7 +10,7 @@ import { ClusterValues } from '../../../src/cluster/replica/values/cluster-value
 import { MiB, messageOf, must } from '../../../src/runtime/base/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { until } from '../../promises/trial.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const key = Buffer.from('film');
 const value = Buffer.alloc(9 * MiB, 'frames');

@@ -9,7 +9,7 @@ import { messageOf } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const orders = 24;
 

@@ -8,7 +8,7 @@ import { Participant } from '../../../src/protocols/transaction/participant/part
 import { clientOf } from '../../api/server/client-of.js';
 import { pass, virtualClock } from '../../fixtures/virtual-runtime.js';
 import { protocols } from '../../promises/trial.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const keys = Array.from({ length: 12 }, (_, at) => `key ${at}`);
 const lateMs = 50;

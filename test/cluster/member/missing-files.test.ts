@@ -13,7 +13,7 @@ import { nodeClock } from '../../../src/runtime/io/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { changeFile } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const engine = { computeThreads: 1, segmentBytes: 64 * KiB };
 const options = { shards: 1, engine };

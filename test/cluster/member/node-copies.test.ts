@@ -10,7 +10,7 @@ import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { ManualClock } from '../../doubles/index.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 /** Lets another node know what this one says of itself, as they do once a second. */
 async function tell({ land, peers }: NodeWorld, from: number, to: number): Promise<void> {

@@ -8,7 +8,7 @@ import { RemoteThemis, storeOf, type Themis } from '../../../src/api/database/in
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { withLostRuns } from '../../fixtures/lost-runs.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const nodes = [1, 2, 3];
 const keys = Array.from({ length: 16 }, (_, at) => `key${at}`);

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { segmentBytesOf } from '../../../src/storage/wal/index.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const MiB = 2 ** 20;
 

@@ -11,7 +11,7 @@ import { isProbeKey } from '../../../src/storage/state/index.js';
 import type { CommitStream } from '../../../src/store/watch/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { virtualClock } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const bytes = (text: string) => Buffer.from(text);
 

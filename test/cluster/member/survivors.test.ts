@@ -22,7 +22,7 @@ import { clientOf } from '../../api/server/client-of.js';
 import { onSockets } from '../../api/server/socket-nodes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { until } from '../../promises/trial.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const keys = Array.from({ length: 20 }, (_, at) => Buffer.from(`key${at}`));
 const { signal } = new AbortController();

@@ -7,7 +7,7 @@ import { featureLevel, nextPlacement } from '../../../src/protocols/metadata/ind
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { pass } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const nodes = [1, 2, 3, 4, 5];
 const keys = Array.from({ length: 16 }, (_, at) => Buffer.from(`film${at}`));

@@ -16,7 +16,6 @@ import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Backend } from '../../../src/store/core/backend/backend.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { firstRecord } from '../../../src/store/core/log/first-group.js';
-import { clusterOptions } from '../../api/database/cluster-world.js';
 import {
   FaultyFileSystem,
   type FileOperation,
@@ -24,6 +23,7 @@ import {
   MemoryFileSystem,
   MemoryStores,
 } from '../../doubles/index.js';
+import { clusterOptions } from '../../worlds/embedded.js';
 
 const membership: NodeMembership = {
   ...foundingTopology(['a:1', 'b:1', 'c:1'], 1),

@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { bytes } from '../../api/database/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
+import { bytes } from '../../worlds/embedded.js';
 
 const slot = (key: string): number => slotOf(bytes(key), portableKernel);
 

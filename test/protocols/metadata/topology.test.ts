@@ -11,8 +11,8 @@ import {
   type NodeRecord,
   type ShardRecord,
 } from '../../../src/protocols/metadata/topology.js';
-import { bytes } from '../../api/database/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
+import { bytes } from '../../worlds/embedded.js';
 
 const node: NodeRecord = {
   node: 3,

@@ -5,9 +5,9 @@ import * as assert from 'uvu/assert';
 import { opened, Themis } from '../../../src/api/database/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 import { virtualClock } from '../../fixtures/virtual-runtime.js';
+import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
 
 test.after(keepProcessAlive());
 

@@ -6,9 +6,9 @@ import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
 import { nextRandom } from '../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
 import { Bank, type BankOptions, whenNothingIsLeft } from './bank.js';
 
 const release = keepProcessAlive();

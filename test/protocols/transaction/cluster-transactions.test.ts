@@ -5,8 +5,8 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../api/database/cluster-world.js';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

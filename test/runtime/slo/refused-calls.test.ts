@@ -17,10 +17,10 @@ import {
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import { CallMeter } from '../../../src/runtime/slo/index.js';
 import { columns, shardAt, shardColumns } from '../../../src/runtime/slo/tally.js';
-import { bytes, clusterOptions, openOnDisk } from '../../api/database/cluster-world.js';
 import { finished, newMachine, openOn } from '../../crash/memory-machine.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, openOnDisk } from '../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

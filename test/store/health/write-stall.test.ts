@@ -9,9 +9,9 @@ import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
 import { WriteStall } from '../../../src/store/health/index.js';
-import { bytes, clusterOptions, newDisk } from '../../api/database/cluster-world.js';
 import { HurriedWorld } from '../../cluster/member/embedded/hurried-world.js';
 import { memoryTimers } from '../../doubles/index.js';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
 
 const noticeMs = limits.writeStallMs + 2 * limits.healthPollMs;
 

@@ -11,7 +11,13 @@ import { groupKey } from '../../../../src/storage/state/records/state-key.js';
 import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
-import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
+import {
+  bytes,
+  type ClusterDisk,
+  clusterOptions,
+  newDisk,
+  openOnDisk,
+} from '../../../worlds/embedded.js';
 
 const clock = virtualClock;
 const release = keepProcessAlive();

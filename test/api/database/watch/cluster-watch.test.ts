@@ -11,7 +11,7 @@ import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import { userRange } from '../../../../src/storage/state/index.js';
 import type { CommitStream } from '../../../../src/store/watch/index.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const { kernel } = loadKernel();
 const release = keepProcessAlive();

@@ -8,10 +8,10 @@ import { limits } from '../../../../src/runtime/config/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
 import type { ShardComparison } from '../../../../src/store/contract/index.js';
 import { differenceText } from '../../../../src/store/health/index.js';
-import { bytes, clusterOptions } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
 import { whyNotWhole } from '../../../simulation/engine/whole-cluster.js';
+import { bytes, clusterOptions } from '../../../worlds/embedded.js';
 import { HurriedWorld } from '../embedded/hurried-world.js';
 import { type Planted, plant, recordOf } from './planted-records.js';
 

@@ -5,13 +5,8 @@
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
-import {
-  bytes,
-  type ClusterDisk,
-  clusterOptions,
-  newDisk,
-} from '../../../api/database/cluster-world.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
+import { bytes, type ClusterDisk, clusterOptions, newDisk } from '../../../worlds/embedded.js';
 import type { HurriedWorld } from './hurried-world.js';
 
 /** Each picks from the log's files, oldest first, or names folders of a shard. */

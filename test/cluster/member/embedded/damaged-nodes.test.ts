@@ -9,12 +9,7 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
 import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
 import { readWhole, seededRandom, writeWhole } from '../../../../src/runtime/io/index.js';
-import {
-  bytes,
-  type ClusterDisk,
-  clusterOptions,
-  newDisk,
-} from '../../../api/database/cluster-world.js';
+import { bytes, type ClusterDisk, clusterOptions, newDisk } from '../../../worlds/embedded.js';
 import { HurriedWorld } from './hurried-world.js';
 import { transferLeader } from './transfer-leader.js';
 

@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import { must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { notLeader } from '../../../../src/store/contract/index.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

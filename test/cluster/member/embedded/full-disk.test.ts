@@ -8,14 +8,9 @@ import {
   keepProcessAlive,
   SystemError,
 } from '../../../../src/runtime/io/index.js';
-import {
-  bytes,
-  type ClusterDisk,
-  clusterOptions,
-  openOnDisk,
-} from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
+import { bytes, type ClusterDisk, clusterOptions, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

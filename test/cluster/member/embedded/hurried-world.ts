@@ -5,8 +5,8 @@ import type { ValidatedOptions } from '../../../../src/runtime/config/index.js';
 import { MemoryNetwork, pause, seededRandom } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../../src/store/core/backend/backend-memory.js';
-import type { ClusterDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem, ManualClock, memoryTimers } from '../../../doubles/index.js';
+import type { ClusterDisk } from '../../../worlds/embedded.js';
 
 const kernel = loadKernel();
 const msPerTurn = 0.25;

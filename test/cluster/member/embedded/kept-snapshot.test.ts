@@ -6,10 +6,10 @@ import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
 import { KiB, MiB } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

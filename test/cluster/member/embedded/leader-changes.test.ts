@@ -6,9 +6,9 @@ import { open, Themis } from '../../../../src/api/database/index.js';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { pass, virtualClock } from '../../../fixtures/virtual-runtime.js';
+import { clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

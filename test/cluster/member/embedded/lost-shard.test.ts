@@ -16,9 +16,9 @@ import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { discardKeys, versionFloorKey } from '../../../../src/storage/state/index.js';
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
 import { durabilityOf } from '../../../../src/store/health/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
 import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -10,11 +10,11 @@ import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive, SystemError } from '../../../../src/runtime/io/index.js';
 import { userRange } from '../../../../src/storage/state/index.js';
 import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
 import { pass, virtualClock } from '../../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

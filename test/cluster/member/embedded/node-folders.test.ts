@@ -20,17 +20,17 @@ import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.j
 import { floorOf, versionFloorKey } from '../../../../src/storage/state/index.js';
 import { openFolder } from '../../../../src/store/core/index.js';
 import { writeText } from '../../../../src/tools/cli/object/target-file.js';
+import { toFormat1 } from '../../../crash/old-formats.js';
+import { FaultyFileSystem } from '../../../doubles/index.js';
+import { codeOfFailure } from '../../../fixtures/failures.js';
+import { rejoins } from '../../../fixtures/state-repairs.js';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../../api/database/cluster-world.js';
-import { toFormat1 } from '../../../crash/old-formats.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { rejoins } from '../../../fixtures/state-repairs.js';
+} from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

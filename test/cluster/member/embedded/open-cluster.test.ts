@@ -4,16 +4,16 @@ import * as assert from 'uvu/assert';
 import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
 import { Participant } from '../../../../src/protocols/transaction/participant/participant.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
+import { FaultyFileSystem } from '../../../doubles/index.js';
+import { codeOfFailure } from '../../../fixtures/failures.js';
+import { spreadKeys } from '../../../promises/keys.js';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../../api/database/cluster-world.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { spreadKeys } from '../../../promises/keys.js';
+} from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

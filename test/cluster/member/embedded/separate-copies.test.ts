@@ -2,12 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../../../src/runtime/base/index.js';
-import {
-  bytes,
-  type ClusterDisk,
-  clusterOptions,
-  newDisk,
-} from '../../../api/database/cluster-world.js';
+import { bytes, type ClusterDisk, clusterOptions, newDisk } from '../../../worlds/embedded.js';
 import { HurriedWorld } from './hurried-world.js';
 
 const world = new HurriedWorld();

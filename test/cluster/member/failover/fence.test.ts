@@ -7,7 +7,7 @@ import { nodeStateText } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, MiB, messageOf, must } from '../../../../src/runtime/base/index.js';
 import { clientOf } from '../../../api/server/client-of.js';
 import { virtualTimers } from '../../../fixtures/virtual-runtime.js';
-import { NodeWorld } from '../node-world.js';
+import { NodeWorld } from '../../../worlds/nodes.js';
 
 const key = Buffer.from('film');
 const value = Buffer.alloc(2 * MiB, 'frames');

@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { hasRepairedState } from '../../../fixtures/state-repairs.js';
-import { NodeWorld } from '../node-world.js';
+import { NodeWorld } from '../../../worlds/nodes.js';
 
 async function afterStop(check: (world: NodeWorld) => Promise<void>): Promise<void> {
   const release = keepProcessAlive();

@@ -5,14 +5,14 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
 import { type FileHandle, keepProcessAlive, readWhole } from '../../../../src/runtime/io/index.js';
+import { FaultyFileSystem } from '../../../doubles/index.js';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../../api/database/cluster-world.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
+} from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -5,8 +5,8 @@ import { groupBuffers, NodeMemory } from '../../../../src/cluster/replica/apply/
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits, planMemory, validateOptions } from '../../../../src/runtime/config/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { codeThrown } from '../../../fixtures/failures.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 test.after(keepProcessAlive());
 

@@ -8,12 +8,12 @@ import { KiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
 import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { pass } from '../../../fixtures/virtual-runtime.js';
 import { testProbes } from '../../../simulation/probe-table.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

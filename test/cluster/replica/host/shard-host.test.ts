@@ -8,9 +8,9 @@ import type { ShardHost } from '../../../../src/cluster/replica/host/shard-host.
 import type { SnapshotProgress } from '../../../../src/protocols/consensus/index.js';
 import { KiB, MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = keepProcessAlive();

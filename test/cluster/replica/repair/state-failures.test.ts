@@ -16,10 +16,10 @@ import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
 import { keepProcessAlive, type Timers } from '../../../../src/runtime/io/index.js';
 import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index.js';
 import { corrupt } from '../../../../src/storage/state/records/state-record.js';
-import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
 import { pass, virtualTimers } from '../../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, openOnDisk } from '../../../worlds/embedded.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = keepProcessAlive();

@@ -7,7 +7,7 @@ import { ReplicaService } from '../../../../src/cluster/replica/service/replica-
 import type { OpenReplica } from '../../../../src/cluster/replica/shard/open-replica.js';
 import { codeOf, isThemisError, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

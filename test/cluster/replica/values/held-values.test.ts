@@ -6,8 +6,8 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.js';
 import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { serveCluster } from '../../../api/client/served-cluster.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import { serveCluster } from '../../../worlds/served-cluster.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = keepProcessAlive();

@@ -8,9 +8,9 @@ import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import type { RepairJob, RepairRequest } from '../../../../src/storage/blob/index.js';
-import { serveCluster } from '../../../api/client/served-cluster.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { pass } from '../../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import { serveCluster } from '../../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

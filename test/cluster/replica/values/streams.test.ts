@@ -7,9 +7,9 @@ import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js
 import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.js';
 import { StreamSource } from '../../../../src/store/writes/stream-source.js';
-import { serveCluster } from '../../../api/client/served-cluster.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { pass } from '../../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import { serveCluster } from '../../../worlds/served-cluster.js';
 
 const release = keepProcessAlive();
 test.after(release);

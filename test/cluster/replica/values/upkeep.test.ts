@@ -14,9 +14,9 @@ import { EventLog } from '../../../../src/runtime/events/index.js';
 import { type Clock, keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import { defineRepairMetrics } from '../../../../src/storage/blob/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { backgroundOn } from '../../../doubles/index.js';
 import { pass, virtualClock, virtualTimers } from '../../../fixtures/virtual-runtime.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

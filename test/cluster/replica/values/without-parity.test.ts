@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 test.after(keepProcessAlive());
 

@@ -29,10 +29,10 @@ import {
 import type { PublicStore } from '../../../../src/store/contract/index.js';
 import { clientOf } from '../../../api/server/client-of.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
-import { NodeWorld } from '../../../cluster/member/node-world.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';
 import { startCli } from '../../../tools/cli/spawn-cli.js';
+import { NodeWorld } from '../../../worlds/nodes.js';
 import { bytes, Stepped, stateAt } from './archived.js';
 
 const accounts = 24;

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import type { RoutedStore } from '../../../../src/cluster/router/index.js';
 import type { Attempt, ProtocolName } from '../../../../src/protocols/transaction/index.js';
 import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 import { mustBeClean } from '../verdicts.js';
 import type { WorkloadDatabase, WorkloadTransaction } from './database.js';
 import { bank, cycle } from './invariant-workloads.js';

@@ -10,7 +10,7 @@ import type {
   Transactions,
 } from '../../../../src/protocols/transaction/index.js';
 import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
 
 const release = keepProcessAlive();
 test.after(release);

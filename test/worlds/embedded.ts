@@ -1,24 +1,24 @@
 /** Clusters over memory twins in virtual time: no threads and no files, the same steps otherwise. */
 
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.js';
-import { MiB } from '../../../src/runtime/base/index.js';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
+import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.js';
+import { MiB } from '../../src/runtime/base/index.js';
 import {
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,
-} from '../../../src/runtime/config/index.js';
+} from '../../src/runtime/config/index.js';
 import {
   type Clock,
   type FileSystem,
   keepProcessAlive,
   MemoryNetwork,
-} from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { Backend } from '../../../src/store/core/backend/backend.js';
-import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
-import { nextRandom, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
+} from '../../src/runtime/io/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
+import type { Backend } from '../../src/store/core/backend/backend.js';
+import { createMemoryBackend } from '../../src/store/core/backend/backend-memory.js';
+import { MemoryFileSystem, MemoryStores } from '../doubles/index.js';
+import { nextRandom, virtualClock, virtualTimers } from '../fixtures/virtual-runtime.js';
 
 /** What outlives a process. */
 export interface ClusterDisk {

@@ -2,28 +2,28 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodeOptions, RunningNode } from '../../../src/cluster/member/index.js';
-import type { NodeOwner } from '../../../src/cluster/member/node-links.js';
-import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
-import { type NodeMachine, nodeMachine } from '../../../src/cluster/replica/index.js';
-import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
-import { isThemisError, must } from '../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../src/runtime/config/index.js';
-import { EventLog } from '../../../src/runtime/events/index.js';
+import type { NodeOptions, RunningNode } from '../../src/cluster/member/index.js';
+import type { NodeOwner } from '../../src/cluster/member/node-links.js';
+import { startNodeOn } from '../../src/cluster/member/start/start-node-on.js';
+import { type NodeMachine, nodeMachine } from '../../src/cluster/replica/index.js';
+import type { ClusterChange } from '../../src/protocols/metadata/index.js';
+import { isThemisError, must } from '../../src/runtime/base/index.js';
+import { validateOptions } from '../../src/runtime/config/index.js';
+import { EventLog } from '../../src/runtime/events/index.js';
 import {
   backgroundFilesOver,
   type Clock,
   keepAlivePause,
   nodeRuntime,
   type Runtime,
-} from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { Archiver } from '../../../src/store/backup/index.js';
-import { backendOnDisk, newDisk } from '../../api/database/cluster-world.js';
-import { copyLiveFolder } from '../../fixtures/live-folder.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { virtualRuntime } from '../../fixtures/virtual-runtime.js';
-import { MemoryLand } from './memory-links.js';
+} from '../../src/runtime/io/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
+import type { Archiver } from '../../src/store/backup/index.js';
+import { copyLiveFolder } from '../fixtures/live-folder.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { virtualRuntime } from '../fixtures/virtual-runtime.js';
+import { backendOnDisk, newDisk } from './embedded.js';
+import { MemoryLand } from './memory-land.js';
 
 /** Pause between two looks, in milliseconds. */
 const lookMs = 20;
