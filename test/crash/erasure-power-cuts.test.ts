@@ -5,12 +5,12 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../src/runtime/base/index.js';
-import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
+import { type FileSystem, keepProcessAlive, seededRandom } from '../../src/runtime/io/index.js';
 import type { PublicStore } from '../../src/store/contract/index.js';
-import { HurriedWorld } from '../cluster/member/embedded/hurried-world.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.js';
-import { clusterOptions } from '../worlds/embedded.js';
+import { steeredClock, virtualTimers } from '../fixtures/virtual-runtime.js';
+import { clusterOptions, openWithMovingStates } from '../worlds/embedded.js';
 import {
   bytesOf,
   type Machine,
@@ -21,8 +21,7 @@ import {
 } from './memory-machine.js';
 
 const seed = Number(process.env['THEMIS_TEST_SEED'] ?? 1);
-const world = new HurriedWorld();
-test.after(() => world.end());
+test.after(keepProcessAlive());
 
 interface Form {
   readonly folders: readonly string[];
@@ -36,14 +35,14 @@ const forms: Record<string, Form> = {
     folders: ['/data', ...(onDevices.devices ?? [])],
     share: 1 / 4,
     open: async (machine, files) =>
-      (await openOn(machine, onDevices, files, undefined, world.clock)).store,
+      (await openOn(machine, onDevices, files, undefined, steeredClock, virtualTimers)).store,
   },
   'three replicas': {
     folders: ['/cluster'],
     share: 1 / 24,
     open: ({ stores, files: own }, files = own) => {
       const options = clusterOptions({ shards: 2, segmentBytes: 64 * KiB, inlineBytesMax: 300 });
-      return world.open({ stores, fileSystem: files as MemoryFileSystem }, options);
+      return openWithMovingStates({ stores, fileSystem: files as MemoryFileSystem }, options);
     },
   },
 };

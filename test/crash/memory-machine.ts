@@ -90,11 +90,11 @@ export async function openOn(
   fileSystem: FileSystem = machine.files,
   volumeBytes = 128 * KiB,
   clock = new ManualClock(),
+  timers = memoryTimers(clock),
 ): Promise<OpenedStore> {
   machine.opens++;
   const random = seededRandom(7 + machine.opens);
   const { stores } = machine;
-  const timers = memoryTimers(clock);
   const backend = createMemoryBackend({
     fileSystem,
     stores,

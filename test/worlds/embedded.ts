@@ -1,4 +1,7 @@
-/** Clusters over memory twins in virtual time: no threads and no files, the same steps otherwise. */
+/**
+ * The world of embedded clusters: `replicas` over memory twins in virtual time. It has no threads
+ * and no files, and the same steps otherwise. served-cluster.ts lets clients connect to one.
+ */
 
 import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
 import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.js';
@@ -17,7 +20,7 @@ import {
 import { loadKernel } from '../../src/runtime/kernel/index.js';
 import type { Backend } from '../../src/store/core/backend/backend.js';
 import { createMemoryBackend } from '../../src/store/core/backend/backend-memory.js';
-import { MemoryFileSystem, MemoryStores } from '../doubles/index.js';
+import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../doubles/index.js';
 import { nextRandom, virtualClock, virtualTimers } from '../fixtures/virtual-runtime.js';
 
 /** What outlives a process. */
@@ -48,11 +51,29 @@ export function openOnDisk(
   ticks = false,
   clockOf?: (folder: () => string) => Clock,
 ): Promise<ClusterStore> {
-  const create = () => backendOnDisk(disk, fileSystem, ticks, clockOf);
-  const network = new MemoryNetwork({ defer: setImmediate });
-  return openClusterOn({ own: create(), member: create, network }, options).finally(
-    keepProcessAlive(),
-  );
+  return openOnBackends(() => backendOnDisk(disk, fileSystem, ticks, clockOf), options);
+}
+
+export function openOnBackends(
+  member: () => Backend,
+  options: ValidatedOptions,
+  network = new MemoryNetwork({ defer: setImmediate }),
+): Promise<ClusterStore> {
+  return openClusterOn({ own: member(), member, network }, options).finally(keepProcessAlive());
+}
+
+/** For tests in which a node sets its folder aside: the states in `stores` move with it. */
+export function openWithMovingStates(
+  disk: ClusterDisk,
+  options: ValidatedOptions,
+): Promise<ClusterStore> {
+  const fileSystem = new FaultyFileSystem(disk.fileSystem, {
+    onCall: ({ operation, path, target }, phase) => {
+      if (phase === 'after' && operation === 'rename' && target)
+        disk.stores.moveBelow(path, target);
+    },
+  });
+  return openOnDisk(disk, options, fileSystem);
 }
 
 /** The backend of one node, with the parameters of `openOnDisk`. */

@@ -1,17 +1,21 @@
 /** A store whose writes do not commit is `failed`, although no check knows the cause. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.js';
 import { MiB } from '../../../src/runtime/base/index.js';
 import { limits, validateOptions } from '../../../src/runtime/config/index.js';
-import { MemoryNetwork, seededRandom } from '../../../src/runtime/io/index.js';
+import { MemoryNetwork } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
 import { WriteStall } from '../../../src/store/health/index.js';
-import { HurriedWorld } from '../../cluster/member/embedded/hurried-world.js';
-import { memoryTimers } from '../../doubles/index.js';
-import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
+import { pass, virtualRuntime } from '../../fixtures/virtual-runtime.js';
+import {
+  backendOnDisk,
+  bytes,
+  clusterOptions,
+  newDisk,
+  openOnBackends,
+} from '../../worlds/embedded.js';
 
 const noticeMs = limits.writeStallMs + 2 * limits.healthPollMs;
 
@@ -31,21 +35,22 @@ test('only waiting without any commit is a stall', () => {
   }
 });
 
-function backendsIn({ clock }: HurriedWorld, defer: (task: () => void) => void) {
-  const shared = { ...newDisk(), clock, timers: memoryTimers(clock), kernel: loadKernel(), defer };
-  let seed = 0;
-  return () => createMemoryBackend({ ...shared, random: seededRandom(seed++) });
-}
-
-async function plainWithHungLog(world: HurriedWorld, isBlocked: () => boolean) {
+async function plainWithHungLog(isBlocked: () => boolean) {
   const defer = (task: () => void): void =>
     void setImmediate(() => (isBlocked() ? defer(task) : task()));
-  return openStoreOn(backendsIn(world, defer)(), validateOptions('/data', { segmentBytes: MiB }));
+  const backend = createMemoryBackend({
+    ...newDisk(),
+    ...virtualRuntime(),
+    kernel: loadKernel(),
+    defer,
+  });
+  return openStoreOn(backend, validateOptions('/data', { segmentBytes: MiB }));
 }
 
 /** Heartbeats pass, so every node looks sound. */
-async function replicasWithoutEntries(world: HurriedWorld, isBlocked: () => boolean) {
-  const member = backendsIn(world, setImmediate);
+async function replicasWithoutEntries(isBlocked: () => boolean) {
+  const disk = newDisk();
+  const member = () => backendOnDisk(disk, disk.fileSystem, false);
   const network = new MemoryNetwork({ defer: setImmediate });
   const connect = network.connect.bind(network);
   network.connect = (node) => {
@@ -56,21 +61,20 @@ async function replicasWithoutEntries(world: HurriedWorld, isBlocked: () => bool
     };
     return transport;
   };
-  return openClusterOn({ own: member(), member, network }, clusterOptions());
+  return openOnBackends(member, clusterOptions(), network);
 }
 
 for (const open of [plainWithHungLog, replicasWithoutEntries]) {
   test(`${open.name} is failed at the first question, and healthy after a commit`, async () => {
-    const world = new HurriedWorld();
     let isBlocked = false;
-    const store = await open(world, () => isBlocked);
+    const store = await open(() => isBlocked);
     try {
       await store.put(bytes('key'), bytes('first'));
-      await world.idle(noticeMs);
+      await pass(noticeMs);
       assert.is(store.health().verdict, 'healthy');
       isBlocked = true;
       const written = store.put(bytes('key'), bytes('blocked'));
-      await world.idle(noticeMs);
+      await pass(noticeMs);
       const { verdict, sentence } = store.health();
       isBlocked = false;
       await written;
@@ -79,21 +83,19 @@ for (const open of [plainWithHungLog, replicasWithoutEntries]) {
       assert.is(store.health().verdict, 'healthy');
     } finally {
       await store.close();
-      world.end();
     }
   });
 }
 
 test('a plain store names a log whose writes end late', async () => {
-  const world = new HurriedWorld();
   let isBlocked = false;
-  const store = await plainWithHungLog(world, () => isBlocked);
+  const store = await plainWithHungLog(() => isBlocked);
   try {
     for (let puts = 0; puts < limits.slowWrites; puts++) {
       assert.not.match(store.health().caveats.join(), 'its disk');
       isBlocked = true;
       const written = store.put(bytes('key'), bytes('late'));
-      await world.idle(3 * limits.slowCallMs);
+      await pass(3 * limits.slowCallMs);
       isBlocked = false;
       await written;
     }
@@ -101,7 +103,6 @@ test('a plain store names a log whose writes end late', async () => {
     assert.match(store.health().sentence, 'Healthy, but its disk is slow');
   } finally {
     await store.close();
-    world.end();
   }
 });
 

@@ -1,4 +1,5 @@
 /** Differences that are planted in replicas are named, and repaired where that is safe. */
+// virtual-time: replicas in memory, and a wall clock that jumps by days
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
@@ -10,13 +11,10 @@ import type { ShardComparison } from '../../../../src/store/contract/index.js';
 import { differenceText } from '../../../../src/store/health/index.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { stateRepairs } from '../../../fixtures/state-repairs.js';
+import { deadline, pass, steeredClock } from '../../../fixtures/virtual-runtime.js';
 import { whyNotWhole } from '../../../simulation/engine/whole-cluster.js';
-import { bytes, clusterOptions } from '../../../worlds/embedded.js';
-import { HurriedWorld } from '../embedded/hurried-world.js';
+import { bytes, clusterOptions, openWithMovingStates } from '../../../worlds/embedded.js';
 import { type Planted, plant, recordOf } from './planted-records.js';
-
-const world = new HurriedWorld();
-test.after(() => world.end());
 
 const options = clusterOptions({ shards: 1, segmentBytes: 8 * MiB });
 const dayMs = 24 * 3_600_000;
@@ -81,7 +79,7 @@ class Trial {
 
   async reopen(): Promise<void> {
     await this.#store?.close();
-    this.#store = await world.open(this.disk, options);
+    this.#store = await openWithMovingStates(this.disk, options);
   }
 
   async plant(node: number, planted: Planted, group = 1): Promise<void> {
@@ -90,9 +88,9 @@ class Trial {
 
   async settled(): Promise<void> {
     const isRestoring = () => this.store.cluster.runningHosts().some((host) => host.isRestoring);
-    for (const isLate = world.deadline(); isRestoring() || whyNotWhole(this.store) !== null;) {
+    for (const isLate = deadline(); isRestoring() || whyNotWhole(this.store) !== null;) {
       assert.not(isLate(), whyNotWhole(this.store) ?? 'a state is restored');
-      await world.moment();
+      await pass(20);
     }
   }
 
@@ -266,8 +264,8 @@ test('a pass waits while its leader has no room for a mark', async () => {
 test('an idle store is compared once a day, also if its clock was ahead', async () => {
   const trial = await Trial.filled();
   const passesAfter = async (jumpMs: number): Promise<number> => {
-    world.clock.jumpWall(jumpMs);
-    await world.idle(checkMs);
+    steeredClock.jumpWall(jumpMs);
+    await pass(checkMs);
     return trial.passes('equal');
   };
   assert.is(await passesAfter(0), 2, 'the metadata shard and shard 1');
@@ -284,9 +282,9 @@ test('restarts neither repeat nor postpone the daily comparison', async () => {
   const trial = await Trial.filled();
   const passes: number[] = [];
   for (let start = 0; start < 4; start++) {
-    await world.idle(checkMs);
+    await pass(checkMs);
     passes.push(await trial.passes('equal'));
-    world.clock.jumpWall(dayMs / 3);
+    steeredClock.jumpWall(dayMs / 3);
     await trial.reopen();
   }
   assert.equal(passes, [2, 0, 0, 2]);
@@ -295,23 +293,22 @@ test('restarts neither repeat nor postpone the daily comparison', async () => {
 
 test('the daily pass rests between its steps, and a restart resumes it', async () => {
   const trial = await Trial.filled(12_000, 'v'.repeat(1_500));
-  const { clock } = world;
   const reads: { key: string; atMs: number }[] = [];
   // The keys of a step of 8 MiB, in pages of 128.
   const pagesOfStep = 44;
   trial.disk.stores.read = (path, [key = []]) => {
     if (path !== stateOf(1)) return;
-    reads.push({ key: Buffer.from(key).toString(), atMs: clock.monotonicMs() });
+    reads.push({ key: Buffer.from(key).toString(), atMs: steeredClock.monotonicMs() });
     // The first step lasts until its position is due to be saved.
-    if (reads.length < pagesOfStep) clock.advance(limits.comparisonSaveMs / pagesOfStep);
+    if (reads.length < pagesOfStep) steeredClock.advance(limits.comparisonSaveMs / pagesOfStep);
   };
-  while (reads.length <= pagesOfStep) await world.idle(100);
+  while (reads.length <= pagesOfStep) await pass(100);
   const [lastPage, secondStep] = reads.slice(pagesOfStep - 1);
   const restMs = (1_000 * limits.comparisonStepBytes) / limits.comparisonBytesPerSecond;
   assert.ok(lastPage && secondStep && secondStep.atMs - lastPage.atMs >= restMs - 1);
   await trial.reopen();
   reads.length = 0;
-  while ((await trial.passes('equal')) === 0) await world.idle(1_000);
+  while ((await trial.passes('equal')) === 0) await pass(1_000);
   assert.is(reads[0]?.key, secondStep.key);
   await trial.store.close();
 });

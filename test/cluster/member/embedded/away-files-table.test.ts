@@ -2,11 +2,8 @@
 // long: some hundred cases open a store four times each
 import { test } from 'uvu';
 import { type AwayCase, AwayFiles, awayFiles, pasts, returns } from './away-files.js';
-import { HurriedWorld } from './hurried-world.js';
 
-const world = new HurriedWorld();
-const table = new AwayFiles(world);
-test.after(() => world.end());
+const table = new AwayFiles();
 
 for (const files of Object.keys(awayFiles) as AwayCase[0][]) {
   for (const nodes of [1, 2, 3]) {

@@ -1,11 +1,8 @@
 /** A few rows of away-files.ts; away-files-table.test.ts has all. */
 import { test } from 'uvu';
 import { type AwayCase, AwayFiles } from './away-files.js';
-import { HurriedWorld } from './hurried-world.js';
 
-const world = new HurriedWorld();
-const table = new AwayFiles(world);
-test.after(() => world.end());
+const table = new AwayFiles();
 
 const rows: readonly AwayCase[] = [
   ['two newest', 3, 'closed', 'at once'],

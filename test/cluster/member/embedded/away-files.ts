@@ -6,8 +6,14 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
-import { bytes, type ClusterDisk, clusterOptions, newDisk } from '../../../worlds/embedded.js';
-import type { HurriedWorld } from './hurried-world.js';
+import { deadline, pass } from '../../../fixtures/virtual-runtime.js';
+import {
+  bytes,
+  type ClusterDisk,
+  clusterOptions,
+  newDisk,
+  openWithMovingStates,
+} from '../../../worlds/embedded.js';
 
 /** Each picks from the log's files, oldest first, or names folders of a shard. */
 export const awayFiles = {
@@ -69,12 +75,7 @@ function takeAway(disk: ClusterDisk, node: number, names: readonly string[]): ()
 }
 
 export class AwayFiles {
-  readonly #world: HurriedWorld;
   readonly #disks = new Map<string, { disk: ClusterDisk; keys: number }>();
-
-  constructor(world: HurriedWorld) {
-    this.#world = world;
-  }
 
   async check([files, count, past, returned]: AwayCase): Promise<void> {
     const before = this.#disks.get(past) ?? (await this.#written(past));
@@ -92,7 +93,7 @@ export class AwayFiles {
     };
     const untouched = logs();
     let { keys } = before;
-    const store = await this.#world.open(disk, options).catch((error: unknown) => {
+    const store = await openWithMovingStates(disk, options).catch((error: unknown) => {
       assert.match(String(codeOf(error)), /^THEMIS_(LOG_UNKNOWN|UNAVAILABLE)$/, messageOf(error));
       assert.match(messageOf(error), /\.wal (is|are) missing|no log files/);
       assert.equal(
@@ -125,7 +126,7 @@ export class AwayFiles {
     };
     if (hasRejoined && nodes.some(isReplaced)) return;
     for (const _ of ['first', 'second']) {
-      const again = await this.#world.open(disk, options);
+      const again = await openWithMovingStates(disk, options);
       const findings = again.health().findings.join();
       await expectKeys(again, keys);
       keys = await write(again, keys, 1);
@@ -138,7 +139,7 @@ export class AwayFiles {
 
   async #written(past: AwayCase[2]) {
     const disk = newDisk();
-    const store = await this.#world.open(disk, options);
+    const store = await openWithMovingStates(disk, options);
     const keys = await write(store, past === 'truncated' ? await truncate(store, 0) : 0, 30);
     const crashed = copyOf(disk);
     await this.#close(store);
@@ -147,13 +148,13 @@ export class AwayFiles {
 
   /** After every replica has caught up. */
   async #close(store: ClusterStore): Promise<void> {
-    const isLate = this.#world.deadline();
+    const isLate = deadline();
     const isBehind = ({ role, lag }: { role: string; lag: number | null }) => {
       return lag !== 0 || !/leader|follower/.test(role);
     };
     while (store.cluster.groups().some(({ replicas }) => replicas.some(isBehind))) {
       assert.not.ok(isLate(), JSON.stringify(store.cluster.groups()));
-      await this.#world.moment();
+      await pass(20);
     }
     await store.close();
   }

@@ -3,18 +3,22 @@
  * refused, and an unsafe recovery leaves a store that works.
  * THEMIS_TEST_SEED is the first seed, THEMIS_FUZZ_RUNS their number.
  */
+// virtual-time: replicas in memory, whose random numbers each seed sets anew
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
 import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
 import { readWhole, seededRandom, writeWhole } from '../../../../src/runtime/io/index.js';
-import { bytes, type ClusterDisk, clusterOptions, newDisk } from '../../../worlds/embedded.js';
-import { HurriedWorld } from './hurried-world.js';
+import { deadline, pass, reseed } from '../../../fixtures/virtual-runtime.js';
+import {
+  bytes,
+  type ClusterDisk,
+  clusterOptions,
+  newDisk,
+  openWithMovingStates,
+} from '../../../worlds/embedded.js';
 import { transferLeader } from './transfer-leader.js';
-
-const world = new HurriedWorld();
-test.after(() => world.end());
 
 const harms = ['none', 'flip', 'flip', 'flip', 'zeros', 'file'] as const;
 
@@ -56,7 +60,7 @@ function planOf(seed: number): Plan {
 function openWith({ nodes }: Plan, disk: ClusterDisk, isUnsafe = false): Promise<ClusterStore> {
   const recovery = isUnsafe ? ({ recovery: 'unsafe-recover' } as const) : {};
   const options = { replicas: nodes.length, segmentBytes: 64 * KiB, ...recovery };
-  return world.open(disk, clusterOptions(options));
+  return openWithMovingStates(disk, clusterOptions(options));
 }
 
 /** Closes the store, and returns what a crash just before would have left, or the close. */
@@ -105,7 +109,7 @@ async function keptIn(store: ClusterStore): Promise<number[]> {
 /** Waits until every node votes and has applied all; each then serves the same puts. */
 async function expectAgreement(store: ClusterStore, kept: readonly number[]): Promise<void> {
   const { cluster } = store;
-  const isLate = world.deadline();
+  const isLate = deadline();
   for (;;) {
     assert.not.ok(isLate(), `${JSON.stringify(cluster.groups())} ${store.health().findings}`);
     const replicas = cluster.groups().flatMap((group) => group.replicas);
@@ -114,13 +118,13 @@ async function expectAgreement(store: ClusterStore, kept: readonly number[]): Pr
       store.health().findings.join(),
     );
     if (replicas.every(({ role, lag }) => lag === 0 && /leader|follower/.test(role))) break;
-    await world.moment();
+    await pass(20);
   }
   for (let node = 1; node <= cluster.nodes.length; node++) {
     while ((await cluster.whenServed(1)).driver.self.node !== node) {
       assert.not.ok(isLate(), `node ${node} does not lead`);
       await transferLeader(cluster, 1, node);
-      await world.moment();
+      await pass(20);
     }
     assert.equal(await keptIn(store), kept, `at node ${node}`);
   }
@@ -179,7 +183,7 @@ for (const put of [3, puts - 2]) {
 const first = Number(process.env['THEMIS_TEST_SEED'] ?? 1);
 for (let seed = first; seed < first + Number(process.env['THEMIS_FUZZ_RUNS'] ?? 4); seed++) {
   test(`seed ${seed}: ${JSON.stringify(planOf(seed))}`, () => {
-    world.seed(seed);
+    reseed(seed);
     return check(planOf(seed));
   });
 }

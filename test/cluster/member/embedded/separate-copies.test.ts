@@ -2,17 +2,19 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../../../src/runtime/base/index.js';
-import { bytes, type ClusterDisk, clusterOptions, newDisk } from '../../../worlds/embedded.js';
-import { HurriedWorld } from './hurried-world.js';
-
-const world = new HurriedWorld();
-test.after(() => world.end());
+import {
+  bytes,
+  type ClusterDisk,
+  clusterOptions,
+  newDisk,
+  openWithMovingStates,
+} from '../../../worlds/embedded.js';
 
 const options = clusterOptions({ segmentBytes: 64 * KiB });
 const folder = '/cluster/node-1';
 
 async function write(disk: ClusterDisk, prefix: string, count: number): Promise<void> {
-  const store = await world.open(disk, options);
+  const store = await openWithMovingStates(disk, options);
   for (let i = 0; i < count; i++) await store.put(bytes(`${prefix}${i}`), bytes('1'));
   await store.close();
 }
@@ -38,19 +40,19 @@ async function mixed(copyPuts: number, copyOpens: number): Promise<ClusterDisk> 
 for (const copyPuts of [3, 9]) {
   test(`a copy with ${copyPuts} puts is named, and nothing is lost without it`, async () => {
     const disk = await mixed(copyPuts, 1);
-    const refusal = await world.open(disk, options).catch((error) => error);
+    const refusal = await openWithMovingStates(disk, options).catch((error) => error);
     assert.is(refusal.code, 'THEMIS_FOLDER_FOREIGN');
     assert.match(refusal.message, /^\/cluster\/node-1 has other writes than \S+-2 and \S+-3/);
     disk.fileSystem.removeTree(folder);
     disk.stores.removeBelow(folder);
-    const store = await world.open(disk, options);
+    const store = await openWithMovingStates(disk, options);
     assert.equal(await store.hasMany([bytes('mine5'), bytes('copy0')]), [true, false]);
     await store.close();
   });
 }
 
 test('the refusal that calls the right nodes older copies warns of that case', async () => {
-  const refusal = await world.open(await mixed(1, 3), options).catch((error) => error);
+  const refusal = await openWithMovingStates(await mixed(1, 3), options).catch((error) => error);
   assert.is(refusal.code, 'THEMIS_UNAVAILABLE');
   assert.match(refusal.message, /opened separately makes the right folders look old/);
 });
