@@ -8,11 +8,12 @@ import { appendFileSync, readdirSync, rmSync, statfsSync, writeFileSync } from '
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, type RunningNode, startNode, type Themis } from '../../src/index.js';
+import { connect, open, type RunningNode, type Themis } from '../../src/index.js';
 import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { folderBytes } from '../../src/runtime/io/index.js';
 import { freeAddresses } from '../api/server/free-ports.js';
 import { del, numbered, outcome, protocols, put, refused, until } from '../promises/trial.js';
+import { NodeWorld } from '../worlds/nodes.js';
 import { withSmallDisk } from './small-disk.js';
 
 const name = 'full disks refuse puts, serve reads and deletes, restart, and free what is deleted';
@@ -31,12 +32,11 @@ async function withDisks(
   });
 }
 
-async function startAll(mounts: readonly string[], peers: string[]): Promise<RunningNode[]> {
-  const shared = { peers, certificates: null, shards: 2, engine };
-  const starts = mounts.map((mount, at) => {
-    return startNode({ directory: join(mount, 'node'), listen: peers[at], ...shared });
-  });
-  return Promise.all(starts);
+function startAll(mounts: readonly string[], peers: string[]): Promise<RunningNode[]> {
+  const world = new NodeWorld(peers, 'sockets', { engine });
+  return Promise.all(
+    mounts.map((mount, at) => world.start(at + 1, { directory: join(mount, 'node') })),
+  );
 }
 
 /** Leaves less than the log keeps back. */

@@ -1,4 +1,4 @@
-/** Nodes on real sockets and disks, and a client whose messages to one of them can be delayed. */
+/** The nodes of the promises, and a client whose messages to one of them can be delayed. */
 
 import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -7,16 +7,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import {
-  connect,
-  open,
-  openMemory,
-  type RunningNode,
-  startNode,
-  type Themis,
-} from '../../src/index.js';
-import { freeAddresses } from '../api/server/free-ports.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { connect, open, openMemory, type RunningNode, type Themis } from '../../src/index.js';
+import { NodeWorld } from '../worlds/nodes.js';
 import { type Access, engine, openWith, patient } from './access.js';
 import { moveLeader } from './internals.js';
 import { shardOf, shards, spreadKeys } from './keys.js';
@@ -33,19 +25,22 @@ export interface LateClient {
 
 export class Nodes {
   readonly addresses: readonly string[];
-  readonly folder = temporaryFolder();
-  readonly #running: RunningNode[] = [];
+  readonly folder: string;
+  readonly #world: NodeWorld;
 
   /** Confines the application's certificate; undefined for nodes without certificates. */
   readonly #sublevel: string | undefined;
 
-  private constructor(addresses: readonly string[], sublevel: string | undefined) {
-    this.addresses = addresses;
+  private constructor(world: NodeWorld, sublevel: string | undefined) {
+    this.addresses = world.peers;
+    this.folder = world.root;
+    this.#world = world;
     this.#sublevel = sublevel;
   }
 
   static async found(count: number, sublevel?: string): Promise<Nodes> {
-    const nodes = new Nodes(await freeAddresses(count), sublevel);
+    const world = await NodeWorld.onSockets(count, { shards, engine: { ...engine, ...patient } });
+    const nodes = new Nodes(world, sublevel);
     if (sublevel !== undefined) await nodes.#issueCertificates(sublevel);
     await Promise.all(nodes.addresses.map((_, at) => nodes.start(at)));
     return nodes;
@@ -67,34 +62,31 @@ export class Nodes {
   }
 
   async start(at: number): Promise<void> {
-    const directory = join(this.folder, `${at}`);
-    const own = { directory, listen: this.addresses[at], engine: { ...engine, ...patient } };
     const peers = [...this.addresses];
     const certificates = this.#sublevel === undefined ? null : join(this.folder, 'certs');
-    const starting = startNode({ ...own, peers, certificates, shards });
+    const starting = this.#world.start(at + 1, { peers, certificates });
     // The call has copied its options.
     peers.fill('reused');
-    const node = await starting;
-    this.#running[at] = node;
-    await node.whenReady();
+    await (await starting).whenReady();
   }
 
   /** `drained` hands over leadership first; `abrupt` is a crash; `wiped` loses the folder, too. */
   async stop(at: number, how: 'drained' | 'abrupt' | 'wiped'): Promise<void> {
-    if (how === 'drained') await this.#running[at]?.drain();
-    await this.#running[at]?.stop();
-    if (how === 'wiped') rmSync(join(this.folder, `${at}`), { recursive: true });
+    if (how === 'drained') await this.#world.running.get(at + 1)?.drain();
+    await this.#world.stop(at + 1);
+    if (how === 'wiped') rmSync(this.#world.folder(at + 1), { recursive: true });
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#running.map((node) => node.stop()));
+  close(): Promise<void> {
+    return this.#world.close();
   }
 
   /** The place in `addresses` of the node that leads the shard of a key; 0 during an election. */
   leaderOf(key: string): number {
     const leads = (node: RunningNode) =>
       node.status().groups.some(({ group, role }) => group === shardOf(key) && role === 'leader');
-    return Math.max(0, this.#running.findIndex(leads));
+    const [number = 1] = this.#world.running.entries().find(([, node]) => leads(node)) ?? [];
+    return number - 1;
   }
 
   /** Makes one node lead all shards, as nodes do under usual load. */

@@ -15,11 +15,11 @@ import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, type RunningNode, startNode } from '../../src/index.js';
-import { freeAddresses } from '../api/server/free-ports.js';
+import { connect } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.js';
 import { patient } from '../promises/access.js';
+import { NodeWorld } from '../worlds/nodes.js';
 
 const forms = ['embedded', 'on nodes'] as const;
 type Form = (typeof forms)[number];
@@ -31,20 +31,11 @@ const nameOf = (block: string): string | undefined => /^\/\/ ([\w.-]+\.m[jt]s)\n
 /** Ends a program that hangs. */
 const hangMs = 240_000;
 
-let nodes: RunningNode[] = [];
-const endpoints = (): string => nodes.map(({ address }) => address).join(',');
+const world = await NodeWorld.onSockets(3, { shards: undefined, engine: patient });
+const endpoints = (): string => world.peers.join(',');
 
-test.before(async () => {
-  const peers = await freeAddresses(3);
-  const start = (listen: string) =>
-    startNode({ directory: temporaryFolder(), listen, peers, certificates: null, engine: patient });
-  nodes = await Promise.all(peers.map(start));
-  await Promise.all(nodes.map((node) => node.whenReady()));
-});
-
-test.after(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-});
+test.before(async () => void (await world.startAll([1, 2, 3])));
+test.after(() => world.close());
 
 /** A user's project, with an empty store in either form. */
 async function newProject(form: Form): Promise<string> {
@@ -114,7 +105,7 @@ async function followPage(blocks: readonly string[], form: Form): Promise<void> 
 }
 
 function syncsOfNodes(): Promise<number[]> {
-  return Promise.all(nodes.map(async (node) => syncsIn(await node.metrics())));
+  return Promise.all(world.nodes.map(async (node) => syncsIn(await node.metrics())));
 }
 
 function syncsIn(metrics: string): number {

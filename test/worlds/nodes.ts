@@ -1,7 +1,14 @@
-/** Clusters of nodes in this process, each on a folder of its own: real, or in virtual time. */
+/**
+ * The world of nodes: each runs in this process, on a folder of its own.
+ *
+ *   virtual   disks and links in memory, in virtual time
+ *   real      real disks, threads and clock; links in memory, which `land` can cut
+ *   sockets   all is real, and the nodes come from the public `startNode`
+ */
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { startNode } from '../../src/api/server/index.js';
 import type { NodeOptions, RunningNode } from '../../src/cluster/member/index.js';
 import type { NodeOwner } from '../../src/cluster/member/node-links.js';
 import { startNodeOn } from '../../src/cluster/member/start/start-node-on.js';
@@ -19,6 +26,7 @@ import {
 } from '../../src/runtime/io/index.js';
 import { loadKernel } from '../../src/runtime/kernel/index.js';
 import type { Archiver } from '../../src/store/backup/index.js';
+import { freeAddresses } from '../api/server/free-ports.js';
 import { copyLiveFolder } from '../fixtures/live-folder.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { virtualRuntime } from '../fixtures/virtual-runtime.js';
@@ -30,7 +38,9 @@ const lookMs = 20;
 /** Half a minute of looks. */
 const looksOfReport = 1_500;
 
-const small = { computeThreads: 1, ringBytes: 64 * 2 ** 20, segmentBytes: 32 * 2 ** 20 };
+const small = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
+
+type Kind = 'virtual' | 'real' | 'sockets';
 
 export class NodeWorld {
   readonly root: string;
@@ -46,15 +56,49 @@ export class NodeWorld {
   areBusy = false;
   archiver: Archiver | null = null;
   machine: NodeMachine;
-  readonly #isReal: boolean;
+  readonly #kind: Kind;
+  /** The options of every node, unless its start names others. */
+  readonly #options: Partial<NodeOptions>;
 
-  /** `real`: with disks, threads and clock. `virtual`: in memory, and in virtual time. */
-  constructor(nodes: number, kind: 'real' | 'virtual' = 'real') {
-    this.#isReal = kind === 'real';
-    this.root = this.#isReal ? temporaryFolder() : '/nodes';
-    this.runtime = this.#isReal ? nodeRuntime : virtualRuntime;
-    this.machine = this.#isReal ? nodeMachine(undefined) : memoryMachine();
-    this.peers = Array.from({ length: nodes }, (_, at) => addressOf(at + 1));
+  /** `nodes` is their number, or their addresses. Nodes are numbered from 1. */
+  constructor(
+    nodes: number | readonly string[],
+    kind: Kind = 'real',
+    options: Partial<NodeOptions> = {},
+  ) {
+    const isVirtual = kind === 'virtual';
+    this.#kind = kind;
+    this.#options = options;
+    this.root = isVirtual ? '/nodes' : temporaryFolder();
+    this.runtime = isVirtual ? virtualRuntime : nodeRuntime;
+    this.machine = isVirtual ? memoryMachine() : nodeMachine(undefined);
+    this.peers =
+      typeof nodes === 'number'
+        ? Array.from({ length: nodes }, (_, at) => addressOf(at + 1))
+        : nodes;
+  }
+
+  /** A world on free ports, whose nodes have not started. */
+  static async onSockets(count: number, options: Partial<NodeOptions> = {}): Promise<NodeWorld> {
+    return new NodeWorld(await freeAddresses(count), 'sockets', options);
+  }
+
+  /** A world on free ports, whose nodes serve. */
+  static async serving(count: number, options: Partial<NodeOptions> = {}): Promise<NodeWorld> {
+    await using failing = new AsyncDisposableStack();
+    const world = failing.use(await NodeWorld.onSockets(count, options));
+    await world.startAll(world.peers.map((_, at) => at + 1));
+    failing.move();
+    return world;
+  }
+
+  /** The nodes that were started and not stopped by `stop`, by rising number. */
+  get nodes(): RunningNode[] {
+    return [...this.running].sort(([a], [b]) => a - b).map(([, node]) => node);
+  }
+
+  node(number: number): RunningNode {
+    return must(this.running.get(number), 'it was started');
   }
 
   folder(node: number): string {
@@ -66,35 +110,40 @@ export class NodeWorld {
     options: Partial<NodeOptions> = {},
     clock: Clock = this.runtime().clock,
   ): Promise<RunningNode> {
+    const all = {
+      directory: this.folder(node),
+      listen: this.peers[node - 1] ?? addressOf(node),
+      peers: this.peers,
+      certificates: null,
+      shards: 2,
+      engine: this.#kind === 'sockets' ? small : { ...small, ringBytes: 64 * 2 ** 20 },
+      ...this.#options,
+      ...options,
+    };
+    const started = await (this.#kind === 'sockets'
+      ? startNode(all)
+      : this.#startInLand(all, clock));
+    this.running.set(node, started);
+    return started;
+  }
+
+  #startInLand(options: NodeOptions, clock: Clock): Promise<RunningNode> {
     const { timers, random } = this.runtime();
     const events = new EventLog(clock);
     if (options.onEvent !== undefined) events.subscribe(options.onEvent);
-    const started = await startNodeOn(
-      {
-        directory: this.folder(node),
-        listen: addressOf(node),
-        peers: this.peers,
-        certificates: null,
-        shards: 2,
-        engine: small,
-        ...options,
-      },
-      {
-        links: this.land.links(),
-        machine: this.machine,
-        clock,
-        timers,
-        random,
-        nodeLostMs: this.nodeLostMs,
-        archiver: this.archiver,
-        events,
-        isObserved: this.isObserved,
-        loop: { percent: 0, isBusy: this.areBusy, sample: () => undefined },
-        ...(this.owner && { owner: this.owner }),
-      },
-    );
-    this.running.set(node, started);
-    return started;
+    return startNodeOn(options, {
+      links: this.land.links(),
+      machine: this.machine,
+      clock,
+      timers,
+      random,
+      nodeLostMs: this.nodeLostMs,
+      archiver: this.archiver,
+      events,
+      isObserved: this.isObserved,
+      loop: { percent: 0, isBusy: this.areBusy, sample: () => undefined },
+      ...(this.owner && { owner: this.owner }),
+    });
   }
 
   /** Starts nodes, and returns them, and some others, when they serve. */
@@ -104,7 +153,7 @@ export class NodeWorld {
     others: readonly number[] = [],
   ): Promise<[RunningNode, ...RunningNode[]]> {
     for (const node of nodes) await this.start(node, options);
-    const all = [...nodes, ...others].map((node) => must(this.running.get(node), 'it was started'));
+    const all = [...nodes, ...others].map((node) => this.node(node));
     await Promise.all(all.map((node) => node.whenReady()));
     return all as [RunningNode, ...RunningNode[]];
   }
@@ -160,8 +209,21 @@ export class NodeWorld {
 
   async close(): Promise<void> {
     for (const node of [...this.running.keys()]) await this.stop(node);
-    if (this.#isReal) rmSync(this.root, { recursive: true, force: true });
+    if (this.#kind !== 'virtual') rmSync(this.root, { recursive: true, force: true });
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/** Creates a cluster of two shards on sockets, and ends it when the work is done. */
+export async function onSockets(
+  count: number,
+  work: (addresses: readonly string[], nodes: readonly RunningNode[]) => Promise<void>,
+): Promise<void> {
+  await using world = await NodeWorld.serving(count);
+  await work(world.peers, world.nodes);
 }
 
 function memoryMachine(): NodeMachine {

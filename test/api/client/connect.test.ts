@@ -4,14 +4,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, connectWithin } from '../../../src/api/client/index.js';
 import { openClientStore, thisMachine } from '../../../src/api/client/open-client-store.js';
 import type { Themis } from '../../../src/api/database/index.js';
 import { startNode } from '../../../src/api/server/index.js';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
 import { greeting } from '../../../src/network/rpc/bare/records.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -19,36 +17,17 @@ import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { until } from '../../promises/trial.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 import { freeAddresses } from '../server/free-ports.js';
 
 const insecure = { insecure: true } as const;
 
-interface Nodes {
-  readonly addresses: readonly string[];
-  readonly running: RunningNode[];
-  readonly start: (at: number) => Promise<RunningNode>;
-}
-
 const themis = (...words: string[]) => runCli(words, { cwd: tmpdir() });
 
-async function onThreeNodes(use: (nodes: Nodes) => Promise<void>): Promise<void> {
-  const addresses = await freeAddresses(3);
-  const root = temporaryFolder();
-  const start = (at: number) =>
-    startNode({
-      directory: join(root, `n${at + 1}`),
-      listen: addresses[at] as string,
-      peers: addresses,
-      certificates: null,
-      engine: { segmentBytes: 2 << 20, computeThreads: 1 },
-    });
-  const running = await Promise.all(addresses.map((_, at) => start(at)));
-  try {
-    await Promise.all(running.map((node) => node.whenReady()));
-    await use({ addresses, running, start });
-  } finally {
-    await Promise.all(running.map((node) => node.stop()));
-  }
+async function onThreeNodes(use: (world: NodeWorld) => Promise<void>): Promise<void> {
+  const engine = { segmentBytes: 2 << 20, computeThreads: 1 };
+  await using world = await NodeWorld.serving(3, { shards: undefined, engine });
+  await use(world);
 }
 
 /** Nodes that have just started give each other what they lead; a snapshot taken then may fail. */
@@ -62,7 +41,7 @@ async function takeSnapshot(db: Themis<string, unknown>) {
 }
 
 test('a client uses a cluster like a store that it has opened', async () => {
-  await onThreeNodes(async ({ addresses, running }) => {
+  await onThreeNodes(async ({ peers: addresses, nodes: running }) => {
     const [first = ''] = addresses;
     const db = await connect(first, { ...insecure, valueEncoding: 'json' });
     await Promise.all(Array.from({ length: 500 }, (_, i) => db.put(`{k}:${i}`, i)));
@@ -109,7 +88,8 @@ test('a client uses a cluster like a store that it has opened', async () => {
 });
 
 test('an iterator and a snapshot outlast a restart of every node', async () => {
-  await onThreeNodes(async ({ addresses, running, start }) => {
+  await onThreeNodes(async (world) => {
+    const { peers: addresses, nodes: running } = world;
     const db = await connect<string, unknown>(addresses, insecure);
     const keys = Array.from({ length: 500 }, (_, at) => `key ${1_000 + at}`);
     const putAll = (value: string) => Promise.all(keys.map((key) => db.put(key, value)));
@@ -122,8 +102,7 @@ test('an iterator and a snapshot outlast a restart of every node', async () => {
       await Promise.all([putAll(`new ${at}`), db.put(`key ${at}`, 'added')]);
       await node.drain({ readersMs: 120_000 });
       await node.stop();
-      running[at] = await start(at);
-      await running[at].whenReady();
+      await world.startAll([at + 1]);
     }
     assert.equal([...read, ...(await iterator.all())], entries);
     assert.equal(await db.iterator({ snapshot }).all(), entries);
@@ -132,7 +111,7 @@ test('an iterator and a snapshot outlast a restart of every node', async () => {
 });
 
 test('commands take --endpoints in place of --dir', async () => {
-  await onThreeNodes(async ({ addresses }) => {
+  await onThreeNodes(async ({ peers: addresses }) => {
     const endpoints = ['--endpoints', addresses.join(','), '--insecure'];
     assert.is((await themis('put', 'tea', 'green', ...endpoints)).err, '');
     assert.is((await themis('get', 'tea', ...endpoints)).out.trim(), 'green');
@@ -148,7 +127,7 @@ test('commands take --endpoints in place of --dir', async () => {
 });
 
 test('an idle client does not keep its process alive', async () => {
-  await onThreeNodes(async ({ addresses }) => {
+  await onThreeNodes(async ({ peers: addresses }) => {
     const entry = new URL('../../../src/index.js', import.meta.url);
     const script = `import('${entry}').then(async ({ connect }) => {
       const db = await connect('${addresses.join(',')}', { insecure: true });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { observeCluster } from '../../../src/api/client/index.js';
-import { connect, type RunningNode, startNode } from '../../../src/index.js';
+import { connect, type RunningNode } from '../../../src/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
 import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
@@ -14,7 +14,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { authority, client, issueFor, node } from '../../network/security/certificates.js';
 import { until } from '../../promises/trial.js';
 import { Machine } from '../../tools/cli/in-process.js';
-import { freeAddresses } from '../server/free-ports.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 import { ClientNetwork } from './client-network.js';
 
 const release = keepProcessAlive();
@@ -22,8 +22,9 @@ const root = temporaryFolder();
 const web = client('web', 'read', 'write', 'admin');
 const [refusedByTwo, refusedByAll] = [issueFor(web), issueFor(web)];
 const [ofSecond, revokedOfThird] = [issueFor(node(2)), issueFor(node(3))];
-let peers: string[] = [];
-let nodes: RunningNode[] = [];
+const engine = { segmentBytes: 2 << 20, computeThreads: 1 };
+const world = await NodeWorld.onSockets(3, { shards: 1, engine });
+const { peers } = world;
 
 function filesOf({ certificate, key }: Issued, revoked: readonly Issued[] = []) {
   const serials = revoked.map((one) => new X509Certificate(one.certificate).serialNumber);
@@ -39,11 +40,7 @@ function folderWith(name: string, own: Issued, revoked: readonly Issued[] = []):
 }
 
 function start(number: number, own: Issued, revoked: readonly Issued[]): Promise<RunningNode> {
-  return startNode({
-    ...{ directory: join(root, `${number}`), listen: peers[number - 1], peers, shards: 1 },
-    certificates: folderWith(`node-${number}`, own, revoked),
-    engine: { segmentBytes: 2 << 20, computeThreads: 1 },
-  });
+  return world.start(number, { certificates: folderWith(`node-${number}`, own, revoked) });
 }
 
 function command(words: string, own: Issued) {
@@ -58,17 +55,16 @@ function securityOf(running: RunningNode): string {
 }
 
 test.before(async () => {
-  peers = await freeAddresses(3);
   const revoked = [refusedByTwo, refusedByAll, revokedOfThird];
-  nodes = await Promise.all([
+  await Promise.all([
     start(1, issueFor(node(1)), revoked),
     start(2, ofSecond, revoked),
     start(3, issueFor(node(3)), [refusedByAll]),
   ]);
-  await Promise.all(nodes.map((one) => one.whenReady()));
+  await Promise.all(world.nodes.map((one) => one.whenReady()));
 });
 test.after(async () => {
-  await Promise.all(nodes.map((one) => one.stop()));
+  await world.close();
   release();
 });
 
@@ -105,16 +101,17 @@ test('connect waits for a silent node although another refuses', () => {
 });
 
 test('a node reports the peers that refuse it, and those that it refuses', async () => {
-  await nodes.pop()?.stop();
+  await world.stop(3);
   const third = await start(3, revokedOfThird, [ofSecond]);
-  nodes.push(third);
   const why = (): string => securityOf(third);
   await until('both peers are named', () => peers.slice(0, 2).every((one) => why().includes(one)));
   assert.match(why(), `${peers[0]} refuses this node's certificate: Certificate `);
   assert.match(why(), `This node refuses the certificate of ${peers[1]}: Certificate `);
-  await nodes.pop()?.stop();
-  nodes.push(await start(3, issueFor(node(3)), []));
-  await until('no node reports a refusal', () => nodes.every((one) => securityOf(one) === ''));
+  await world.stop(3);
+  await start(3, issueFor(node(3)), []);
+  await until('no node reports a refusal', () =>
+    world.nodes.every((one) => securityOf(one) === ''),
+  );
 });
 
 test.run();

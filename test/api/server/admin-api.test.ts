@@ -16,7 +16,7 @@ import { must } from '../../../src/runtime/base/index.js';
 import { serveHttpPages } from '../../../src/runtime/io/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
-import { onSockets } from './socket-nodes.js';
+import { onSockets } from '../../worlds/nodes.js';
 
 interface Asked {
   readonly body?: string;

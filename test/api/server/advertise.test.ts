@@ -30,18 +30,9 @@ test('nodes behind forwarded ports found a cluster, which lists those ports', as
   await Promise.all(forwarders.map((server) => once(server, 'listening')));
   const peers = forwarders.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
   listens.push(...(await freeAddresses(2)));
-  const root = temporaryFolder();
-  const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
+  const world = new NodeWorld(peers, 'sockets', { shards: 1 });
   const nodes = await Promise.all(
-    listens.map((listen, at) => {
-      const shared = { peers, certificates: null, shards: 1, engine };
-      return startNode({
-        directory: join(root, `n${at}`),
-        listen,
-        advertise: peers[at],
-        ...shared,
-      });
-    }),
+    listens.map((listen, at) => world.start(at + 1, { listen, advertise: peers[at] })),
   );
   try {
     await Promise.all(nodes.map((node) => node.whenReady()));
@@ -54,7 +45,7 @@ test('nodes behind forwarded ports found a cluster, which lists those ports', as
     assert.is(await db.get('key'), 'value');
     await db.close();
   } finally {
-    for (const node of nodes) await node.stop();
+    await world.close();
     for (const server of forwarders) server.close();
   }
 });

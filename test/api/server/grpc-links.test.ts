@@ -1,63 +1,40 @@
 /** Nodes that reach each other over sockets. */
 // real-time: nodes listen on real ports, with TLS
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../src/api/client/index.js';
 import { startNode } from '../../../src/api/server/index.js';
-import type { NodeOptions, RunningNode } from '../../../src/cluster/member/index.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
 import { CertificateFolder } from '../../../src/network/security/index.js';
 import { codeOf, isThemisError } from '../../../src/runtime/base/index.js';
 import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
-import { freeAddresses } from './free-ports.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const timers = nodeTimers();
-const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
 
 test('two nodes found a cluster over gRPC; a taken port is refused', async () => {
-  const root = temporaryFolder();
-  const peers = await freeAddresses(2);
-  const running: RunningNode[] = [];
-  try {
-    for (const [at, listen] of peers.entries()) {
-      const directory = join(root, `n${at}`);
-      const options: NodeOptions = {
-        directory,
-        listen,
-        peers,
-        certificates: null,
-        shards: 1,
-        engine,
-      };
-      running.push(await startNode(options));
-    }
-    await Promise.all(running.map((node) => node.whenReady()));
-    const [first, second] = running.map((node) => node.status());
-    assert.is(first?.clusterId, second?.clusterId);
-    const metrics = (await running[0]?.metrics()) ?? '';
-    assert.match(metrics, /themis_paxos/);
-    assert.match(metrics, /grpc_server_handled_total.*Introduce.*OK/);
-    const taken = startNode({ directory: join(root, 'x'), listen: peers[0], certificates: null });
-    const error = await taken.then(
-      () => null,
-      (reason: unknown) => reason,
-    );
-    assert.ok(isThemisError(error, 'THEMIS_PORT_UNAVAILABLE'), String(error));
-  } finally {
-    for (const node of running) await node.stop();
-    rmSync(root, { recursive: true, force: true });
-  }
+  await using world = await NodeWorld.serving(2, { shards: 1 });
+  const { root, peers, nodes: running } = world;
+  const [first, second] = running.map((node) => node.status());
+  assert.is(first?.clusterId, second?.clusterId);
+  const metrics = (await running[0]?.metrics()) ?? '';
+  assert.match(metrics, /themis_paxos/);
+  assert.match(metrics, /grpc_server_handled_total.*Introduce.*OK/);
+  const taken = startNode({ directory: join(root, 'x'), listen: peers[0], certificates: null });
+  const error = await taken.then(
+    () => null,
+    (reason: unknown) => reason,
+  );
+  assert.ok(isThemisError(error, 'THEMIS_PORT_UNAVAILABLE'), String(error));
 });
 
 test('certificates of `themis cert init` make a cluster, which logs changes', async () => {
-  const root = temporaryFolder();
+  await using world = await NodeWorld.onSockets(2, { shards: 1 });
+  const { root, peers } = world;
   const certificates = join(root, 'certs');
-  const peers = await freeAddresses(2);
-  const running: RunningNode[] = [];
   const folders: CertificateFolder[] = [];
   const clock = nodeClock();
   /** Asks node 1 for a change, and returns the code of its error. */
@@ -81,11 +58,7 @@ test('certificates of `themis cert init` make a cluster, which logs changes', as
     assert.is((await runCli(['cert', 'init'], { cwd })).exit, 0);
     const words = ['cert', 'issue', 'client', 'web', '--roles', 'read,write', '--out', 'web'];
     assert.is((await runCli(words, { cwd })).exit, 0);
-    for (const [at, listen] of peers.entries()) {
-      const directory = join(root, `n${at}`);
-      running.push(await startNode({ directory, listen, peers, certificates, shards: 1, engine }));
-    }
-    await Promise.all(running.map((node) => node.whenReady()));
+    const running = await world.startAll([1, 2], { certificates });
     assert.match(
       (await running[0]?.metrics()) ?? '',
       /\nthemis_certificate_expiry_seconds 2\d{6}\n/,
@@ -96,15 +69,16 @@ test('certificates of `themis cert init` make a cluster, which logs changes', as
     await checkRoles(peers, certificates, root);
   } finally {
     for (const folder of folders) folder.close();
-    for (const node of running) await node.stop();
+    for (const node of [1, 2]) await world.stop(node);
   }
-  const lines = readFileSync(join(root, 'n0', 'audit.log'), 'utf8')
+  const lines = readFileSync(join(world.folder(1), 'audit.log'), 'utf8')
     .trimEnd()
     .split('\n');
   // A write is refused by the leader of its shard.
-  const all = peers.map((_, at) => readFileSync(join(root, `n${at}`, 'audit.log'), { flag: 'a+' }));
+  const all = peers.map((_, at) =>
+    readFileSync(join(world.folder(at + 1), 'audit.log'), { flag: 'a+' }),
+  );
   assert.match(all.join(''), /client reader.*Session\/(?!takeSnapshot|compact).*PERMISSION_DENIED/);
-  rmSync(root, { recursive: true, force: true });
   const [refused, allowed, ...inSessions] = lines.map((line) => JSON.parse(line));
   assert.equal([refused.who, refused.outcome], ['client web of themis', 'PERMISSION_DENIED']);
   assert.match(refused.what, /MetadataService\/KeepNode$/);
@@ -120,7 +94,7 @@ test('certificates of `themis cert init` make a cluster, which logs changes', as
 });
 
 /** Calls inside a session need the roles of their kind. */
-async function checkRoles(peers: string[], admin: string, root: string): Promise<void> {
+async function checkRoles(peers: readonly string[], admin: string, root: string): Promise<void> {
   const words = ['cert', 'issue', 'client', 'reader', '--roles', 'read', '--out', 'reader'];
   assert.is((await runCli(words, { cwd: root })).exit, 0);
   const db = await connect(peers, { certificates: admin });

@@ -8,7 +8,7 @@ import { clusterOf, MetadataClient, RpcClient } from '../../../src/network/rpc/i
 import { nodeTimers } from '../../../src/runtime/io/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 import { until } from '../../promises/trial.js';
-import { onSockets } from './socket-nodes.js';
+import { onSockets } from '../../worlds/nodes.js';
 
 const { methods } = service;
 const inTime = { timeoutMs: 60_000 };

@@ -9,7 +9,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { testIf } from '../../runner/skip.js';
-import { onSockets } from './socket-nodes.js';
+import { onSockets } from '../../worlds/nodes.js';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 /** Debian's packages are installed for this one. */

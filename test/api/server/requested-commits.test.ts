@@ -13,7 +13,7 @@ import {
   ShardingServiceCommitResponse,
 } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
 import { must } from '../../../src/runtime/base/index.js';
-import { onSockets } from './socket-nodes.js';
+import { onSockets } from '../../worlds/nodes.js';
 
 const b = (text: string): Buffer => Buffer.from(text);
 const put = (key: string, value: string, ttlMs = 0): CommitOperation => ({

@@ -13,7 +13,7 @@ import { must } from '../../../src/runtime/base/index.js';
 import { nodeTimers } from '../../../src/runtime/io/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 import { until } from '../../promises/trial.js';
-import { onSockets } from './socket-nodes.js';
+import { onSockets } from '../../worlds/nodes.js';
 
 const service = sharding.ShardingServiceDefinition;
 const { methods } = service;

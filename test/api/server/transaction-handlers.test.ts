@@ -6,7 +6,7 @@ import * as transaction from '../../../src/network/rpc/generated/themis/v1/trans
 import { RpcClient } from '../../../src/network/rpc/index.js';
 import { nodeTimers } from '../../../src/runtime/io/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
-import { onSockets } from './socket-nodes.js';
+import { onSockets } from '../../worlds/nodes.js';
 
 const service = transaction.TransactionServiceDefinition;
 const { methods } = service;

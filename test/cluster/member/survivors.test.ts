@@ -19,10 +19,9 @@ import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import { SystemError } from '../../../src/runtime/io/index.js';
 import { clientOf } from '../../api/server/client-of.js';
-import { onSockets } from '../../api/server/socket-nodes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { until } from '../../promises/trial.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { NodeWorld, onSockets } from '../../worlds/nodes.js';
 
 const keys = Array.from({ length: 20 }, (_, at) => Buffer.from(`key${at}`));
 const { signal } = new AbortController();

@@ -7,16 +7,16 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { clusterBackendsFor } from '../../../src/api/database/open-replicas.js';
 import { openClusterOn } from '../../../src/cluster/member/index.js';
-import { connect, open, startNode } from '../../../src/index.js';
+import { connect, open } from '../../../src/index.js';
 import { KiB, MiB } from '../../../src/runtime/base/index.js';
 import { limits, validateOptions } from '../../../src/runtime/config/index.js';
 import { nodeFileSystem, type Timers } from '../../../src/runtime/io/index.js';
 import { logBytesOf } from '../../../src/store/core/backend/light-folder.js';
-import { freeAddresses } from '../../api/server/free-ports.js';
 import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { patient } from '../../promises/access.js';
 import { until } from '../../promises/trial.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 const given = { replicas: 3, shards: 2 };
 const nodes = [1, 2, 3];
@@ -149,28 +149,20 @@ testAddon('the mark of a watch keeps the logs, also at a node that rejoins empty
 });
 
 testAddon('the first watch marks its leader before it starts, and then every node', async () => {
-  const folder = temporaryFolder();
-  const peers = await freeAddresses(3);
-  const common = { peers, certificates: null, shards: 1, engine: patient };
-  const started = await Promise.all(
-    peers.map((listen, at) => startNode({ ...common, listen, directory: join(folder, `${at}`) })),
-  );
+  await using world = await NodeWorld.serving(3, { shards: 1, engine: patient });
+  const { peers } = world;
   // The flag is stored inverted.
   const marked = () =>
-    peers.filter((_, at) => readFileSync(join(folder, `${at}`, 'superblock'))[104] === 0).length;
-  try {
-    await Promise.all(started.map((node) => node.whenReady()));
-    await using db = await connect(peers, { insecure: true });
-    await db.put('key', 'value');
-    assert.equal(await db.keys().all(), ['key']);
-    assert.is(marked(), 0);
-    await using watch = db.watch();
-    await watch.started();
-    assert.ok(marked() > 0);
-    await until('every node has the mark', () => marked() === 3);
-  } finally {
-    await Promise.all(started.map((node) => node.stop()));
-  }
+    peers.filter((_, at) => readFileSync(join(world.folder(at + 1), 'superblock'))[104] === 0)
+      .length;
+  await using db = await connect(peers, { insecure: true });
+  await db.put('key', 'value');
+  assert.equal(await db.keys().all(), ['key']);
+  assert.is(marked(), 0);
+  await using watch = db.watch();
+  await watch.started();
+  assert.ok(marked() > 0);
+  await until('every node has the mark', () => marked() === 3);
 });
 
 test.run();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { openChannels } from '../../../src/api/client/cluster-access.js';
 import { thisMachine } from '../../../src/api/client/open-client-store.js';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { connect, startNode, type Themis } from '../../../src/index.js';
+import { connect, type Themis } from '../../../src/index.js';
 import { Caller } from '../../../src/network/frames/index.js';
 import type { RpcChannel } from '../../../src/network/rpc/client/rpc-channel.js';
 import {
@@ -18,9 +18,9 @@ import { RelayedPort } from '../../../src/network/session/node-client/relayed-po
 import { readSlots, type SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { type FramePort, keepProcessAlive, noListener } from '../../../src/runtime/io/index.js';
-import { freeAddresses } from '../../api/server/free-ports.js';
 import { eventually } from '../../deploy/eventually.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 import { authority, client, issueFor, node } from '../security/certificates.js';
 
 export function confined(name: string, sublevels: Record<string, Role[]>): CertificateIdentity {
@@ -38,25 +38,23 @@ export type Who = keyof typeof identities;
 
 export const ownerOf = (who: Who): string => Confinement.of(identities[who])?.owner ?? '';
 
-const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
-
 export class TwoApplications {
-  readonly nodes: RunningNode[] = [];
   readonly #root = temporaryFolder();
   readonly #machine = thisMachine();
   readonly #closing: (() => unknown)[] = [keepProcessAlive()];
   #slots: SlotMap | null = null;
+  #world: NodeWorld | null = null;
+
+  get nodes(): RunningNode[] {
+    return this.#world?.nodes ?? [];
+  }
 
   async start(): Promise<this> {
-    const peers = await freeAddresses(3);
     const certificates = this.folderOf('node', node(1, 2, 3));
-    for (const [at, listen] of peers.entries()) {
-      const directory = join(this.#root, `n${at}`);
-      // Otherwise the nodes would spread the leaders among them on a busy host.
-      const options = { directory, listen, peers, certificates, engine, leadLast: at > 0 };
-      this.nodes.push(await startNode({ ...options, shards: 3 }));
-    }
-    await Promise.all(this.nodes.map((one) => one.whenReady()));
+    this.#world = await NodeWorld.onSockets(3, { certificates, shards: 3 });
+    await this.#world.start(1);
+    // Otherwise the nodes would spread the leaders among them on a busy host.
+    await this.#world.startAll([2, 3], { leadLast: true }, [1]);
     // Hand-made calls follow no change of leader, so the first node must serve all shards.
     await eventually(async () => {
       const first = await this.caller('admin');
@@ -72,7 +70,7 @@ export class TwoApplications {
   async stop(): Promise<void> {
     const [release, ...others] = this.#closing;
     for (const close of others.reverse()) await close();
-    await Promise.all(this.nodes.map((one) => one.stop()));
+    await this.#world?.close();
     rmSync(this.#root, { recursive: true, force: true });
     release?.();
   }
@@ -142,7 +140,7 @@ export class TwoApplications {
   /** The entries that all nodes have written so far. */
   audited(): AuditEntry[] {
     return this.nodes.flatMap((_, at) => {
-      const file = join(this.#root, `n${at}`, 'audit.log');
+      const file = join(must(this.#world, 'it has started').folder(at + 1), 'audit.log');
       const text = readFileSync(file, { encoding: 'utf8', flag: 'a+' });
       return text
         .split('\n')

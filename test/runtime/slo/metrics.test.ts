@@ -5,13 +5,13 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, type RunningNode, startNode, type Themis } from '../../../src/index.js';
+import { connect, open, type RunningNode, type Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { freeAddresses } from '../../api/server/free-ports.js';
 import { eventually } from '../../deploy/eventually.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { patient } from '../../promises/access.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 import { documented, sumIn } from './scraped.js';
 
 test.after(keepProcessAlive());
@@ -106,48 +106,37 @@ function using(open: { close(): Promise<void> }, work: () => Promise<unknown>): 
 }
 
 test('at nodes, metrics move, the probe is unseen, and an idle outage burns budget', async () => {
-  const root = temporaryFolder();
-  const peers = await freeAddresses(3);
   const engine = { ...small, ...patient, slo: { probeSeconds: 1 } };
-  const start = (at: number) => {
-    const own = { directory: join(root, `n${at}`), listen: peers[at] };
-    return startNode({ ...own, peers, certificates: null, shards: 3, engine });
-  };
-  const nodes: RunningNode[] = await Promise.all([0, 1, 2].map(start));
-  const [first, second, third] = nodes as [RunningNode, RunningNode, RunningNode];
+  await using world = await NodeWorld.serving(3, { shards: 3, engine });
+  const { root, peers, nodes } = world;
+  const first = world.node(1);
   const scrape = async () => (await Promise.all(nodes.map((node) => node.metrics()))).join('');
-  try {
+  const db = await connect(peers, { insecure: true });
+  await using(db, async () => {
+    await assertUnseen(db, scrape, join(root, 'backup'));
+    await use(db);
+    const leaders = first.status().groups.map(({ leader }) => leader);
+    const leader = must(nodes[must(leaders[1] ?? null, 'shard 1 has a leader') - 1], 'it runs');
+    await leader.drain();
+    await leader.stop();
+    const others = ['themis_replica_lag_entries', 'themis_replica_lag_seconds'];
+    await until(scrape, stillZero([...others, 'themis_shard_leader_changes_total']));
+    assert.match((await db.slo()).warnings[0]?.message ?? '', /measurements are missing/);
+    nodes[nodes.indexOf(leader)] = await world.start(nodes.indexOf(leader) + 1);
     await Promise.all(nodes.map((node) => node.whenReady()));
-    const db = await connect(peers, { insecure: true });
-    await using(db, async () => {
-      await assertUnseen(db, scrape, join(root, 'backup'));
-      await use(db);
-      const leaders = first.status().groups.map(({ leader }) => leader);
-      const leader = must(nodes[must(leaders[1] ?? null, 'shard 1 has a leader') - 1], 'it runs');
-      await leader.drain();
-      await leader.stop();
-      const others = ['themis_replica_lag_entries', 'themis_replica_lag_seconds'];
-      await until(scrape, stillZero([...others, 'themis_shard_leader_changes_total']));
-      assert.match((await db.slo()).warnings[0]?.message ?? '', /measurements are missing/);
-      nodes[nodes.indexOf(leader)] = await start(nodes.indexOf(leader));
-      await Promise.all(nodes.map((node) => node.whenReady()));
-      await use(db, 'again');
-      const iterator = db.iterator();
-      await iterator.next();
-      await using(iterator, () => assertMoved(['all', 'clusters', 'node'], scrape));
-    });
-    const [survivor, ...stopped] = nodes as [RunningNode, ...RunningNode[]];
-    await Promise.all(stopped.map((node) => node.stop()));
-    const failures = (text: string) => sumIn(text, 'themis_probes_total{result="failure"}');
-    const before = failures(await survivor.metrics());
-    await until(scrape, (text) => (failures(text) >= before + 6 ? [] : ['failed probes']));
-    const { error_budget, active_alerts } = await survivor.slo();
-    assert.ok(error_budget < 0);
-    assert.match(active_alerts.join(), /availability:1.*availability:2.*min_replicas.*critical/);
-  } finally {
-    await Promise.all([first, second, third, ...nodes].map((node) => node.stop()));
-    rmSync(root, { recursive: true, force: true });
-  }
+    await use(db, 'again');
+    const iterator = db.iterator();
+    await iterator.next();
+    await using(iterator, () => assertMoved(['all', 'clusters', 'node'], scrape));
+  });
+  const [survivor, ...stopped] = nodes as [RunningNode, ...RunningNode[]];
+  await Promise.all(stopped.map((node) => node.stop()));
+  const failures = (text: string) => sumIn(text, 'themis_probes_total{result="failure"}');
+  const before = failures(await survivor.metrics());
+  await until(scrape, (text) => (failures(text) >= before + 6 ? [] : ['failed probes']));
+  const { error_budget, active_alerts } = await survivor.slo();
+  assert.ok(error_budget < 0);
+  assert.match(active_alerts.join(), /availability:1.*availability:2.*min_replicas.*critical/);
 });
 
 async function assertUnseen(db: Themis, scrape: () => Promise<string>, to: string): Promise<void> {

@@ -7,15 +7,15 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storeOf } from '../../../src/api/database/index.js';
 import { restoreFrom } from '../../../src/api/database/restore.js';
-import { connect, open, restore, startNode, type Themis } from '../../../src/index.js';
+import { connect, open, restore, type Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { sourceOfStore } from '../../../src/store/backup/index.js';
-import { freeAddresses } from '../../api/server/free-ports.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { patient } from '../../promises/access.js';
 import { keyIn, shards, spreadKeys } from '../../promises/keys.js';
 import { fill, large, numbered, put, take, until } from '../../promises/trial.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
+import { NodeWorld } from '../../worlds/nodes.js';
 
 interface World {
   readonly db: Themis;
@@ -192,19 +192,11 @@ for (const [form, layout] of Object.entries({
 
 test('nodes: each source adds its calls and no others', async () => {
   const folder = temporaryFolder();
-  const peers = await freeAddresses(4);
   const archive = join(folder, 'archive');
-  const shared = { peers, certificates: null, shards, engine: { ...engine, ...patient, archive } };
-  const nodes = await Promise.all(
-    peers.map((listen, at) => startNode({ directory: join(folder, `n${at}`), listen, ...shared })),
-  );
-  try {
-    await Promise.all(nodes.map((node) => node.whenReady()));
-    const db = await connect(peers, { insecure: true });
-    await assertCounts(db, folder, peers.join(',')).finally(() => db.close());
-  } finally {
-    await Promise.all(nodes.map((node) => node.stop()));
-  }
+  const options = { shards, engine: { ...engine, ...patient, archive } };
+  await using world = await NodeWorld.serving(4, options);
+  await using db = await connect(world.peers, { insecure: true });
+  await assertCounts(db, folder, world.peers.join(','));
 });
 
 test.run();

@@ -27,8 +27,8 @@ import { fillStore, Pace, sourceOfStore } from '../../../src/store/backup/index.
 import { RestoreClaim } from '../../../src/store/backup/restore-claim.js';
 import { decodeRestore, type PublicStore, restoreKey } from '../../../src/store/contract/index.js';
 import { StreamSource, type WriteOperation } from '../../../src/store/writes/index.js';
-import { onSockets } from '../../api/server/socket-nodes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { onSockets } from '../../worlds/nodes.js';
 
 const keys = Array.from({ length: 3_000 }, (_, at) => `key${String(at).padStart(4, '0')}`);
 const stored = (key: string) => key.repeat(100);

@@ -3,15 +3,15 @@
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, startNode } from '../../../../src/index.js';
+import { connect, open } from '../../../../src/index.js';
 import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
-import { freeAddresses } from '../../../api/server/free-ports.js';
 import { plant } from '../../../cluster/member/compare/planted-records.js';
 import { testKernel } from '../../../fixtures/addon.js';
 import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { patient } from '../../../promises/access.js';
 import { until } from '../../../promises/trial.js';
+import { NodeWorld } from '../../../worlds/nodes.js';
 import { runCli } from '../spawn-cli.js';
 
 const engine = { segmentBytes: 8 << 20, computeThreads: 1 };
@@ -61,52 +61,36 @@ test('a store without replicas, and a shard that is none, are usage errors', asy
 });
 
 test('on nodes it names the keys, and a node that is down', async () => {
-  const root = temporaryFolder();
-  const peers = await freeAddresses(3);
-  const start = (at: number) => {
-    const place = { directory: join(root, `${at + 1}`), listen: peers[at] ?? '', peers };
-    return startNode({
-      ...place,
-      certificates: null,
-      shards: 1,
-      engine: { ...engine, ...patient },
-    });
-  };
+  await using world = await NodeWorld.serving(3, { shards: 1, engine: { ...engine, ...patient } });
+  const { peers } = world;
   const flags = ['--insecure', '--endpoints', peers.join(), '-o', 'json'];
-  const nodes = await Promise.all([start(0), start(1), start(2)]);
-  try {
-    await Promise.all(nodes.map((node) => node.whenReady()));
-    const db = await connect(peers, { insecure: true });
-    await db.batch(puts);
-    await db.close();
-    assert.is((await compare(...flags)).exit, 0);
-    assert.is((await compare('2', ...flags)).exit, 2);
+  const db = await connect(peers, { insecure: true });
+  await db.batch(puts);
+  await db.close();
+  assert.is((await compare(...flags)).exit, 0);
+  assert.is((await compare('2', ...flags)).exit, 2);
 
-    await nodes[0].stop();
-    const down = await compare('1', ...flags);
-    assert.is(down.exit, 1, down.text);
-    const [{ result, uncompared }] = JSON.parse(down.text);
-    assert.equal([result, uncompared.length, uncompared[0].node], ['incomplete', 1, 1]);
+  await world.stop(1);
+  const down = await compare('1', ...flags);
+  assert.is(down.exit, 1, down.text);
+  const [{ result, uncompared }] = JSON.parse(down.text);
+  assert.equal([result, uncompared.length, uncompared[0].node], ['incomplete', 1, 1]);
 
-    await plant(await openLevelStore(stateIn(join(root, '1'))), planted);
-    nodes[0] = await start(0);
-    await nodes[0].whenReady();
-    const { exit, text } = await compare('1', ...flags);
-    assert.is(exit, 3, text);
-    const [a, c] = ['a', 'c'].map((key) => ({ text: key, encoding: 'utf8' }));
-    const where = { nodes: [1], cause: 'data' };
-    const differences = [
-      { first: a, last: a, keys: 1, ...where },
-      { first: c, last: { text: 'Y/8=', encoding: 'base64' }, keys: 2, ...where },
-    ];
-    const rest = { unlistedKeys: 0, uncompared: [], rebuilt: [1] };
-    assert.equal(JSON.parse(text), [{ shard: 1, result: 'different', differences, ...rest }]);
-    await until('it is rebuilt', async () => hasRepairedState(nodes[0]));
-    assert.match(await nodes[0].metrics(), /^themis_state_divergences_total 1$/m);
-    assert.is((await compare(...flags)).exit, 0);
-  } finally {
-    await Promise.all(nodes.map((node) => node.stop()));
-  }
+  await plant(await openLevelStore(stateIn(world.folder(1))), planted);
+  const [first] = await world.startAll([1]);
+  const { exit, text } = await compare('1', ...flags);
+  assert.is(exit, 3, text);
+  const [a, c] = ['a', 'c'].map((key) => ({ text: key, encoding: 'utf8' }));
+  const where = { nodes: [1], cause: 'data' };
+  const differences = [
+    { first: a, last: a, keys: 1, ...where },
+    { first: c, last: { text: 'Y/8=', encoding: 'base64' }, keys: 2, ...where },
+  ];
+  const rest = { unlistedKeys: 0, uncompared: [], rebuilt: [1] };
+  assert.equal(JSON.parse(text), [{ shard: 1, result: 'different', differences, ...rest }]);
+  await until('it is rebuilt', async () => hasRepairedState(first));
+  assert.match(await first.metrics(), /^themis_state_divergences_total 1$/m);
+  assert.is((await compare(...flags)).exit, 0);
 });
 
 test.run();

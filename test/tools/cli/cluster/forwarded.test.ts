@@ -5,34 +5,27 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { observeCluster } from '../../../../src/api/client/index.js';
-import { type RunningNode, startNode } from '../../../../src/index.js';
+import type { RunningNode } from '../../../../src/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
 import { commands } from '../../../../src/tools/cli/commands.js';
 import { ClientNetwork } from '../../../api/client/client-network.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
-import { onSockets } from '../../../api/server/socket-nodes.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { patient } from '../../../promises/access.js';
 import { until } from '../../../promises/trial.js';
+import { NodeWorld, onSockets } from '../../../worlds/nodes.js';
 import { Machine } from '../in-process.js';
 import { runCli } from '../spawn-cli.js';
 
 const root = temporaryFolder();
+const engine = { segmentBytes: 2 << 20, computeThreads: 1, ...patient };
+const world = await NodeWorld.onSockets(3, { shards: 1, engine });
 let nodes: RunningNode[] = [];
 
 test.before(async () => {
-  const peers = await freeAddresses(3);
-  const engine = { segmentBytes: 2 << 20, computeThreads: 1, ...patient };
-  const started = peers.map((listen, at) => {
-    const directory = join(root, `${at}`);
-    return startNode({ directory, listen, peers, certificates: null, shards: 1, engine });
-  });
-  nodes = await Promise.all(started);
-  await Promise.all(nodes.map((node) => node.whenReady()));
+  nodes = await world.startAll([1, 2, 3]);
 });
-test.after(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-});
+test.after(() => world.close());
 
 function leads(node: RunningNode): boolean {
   return node.status().groups.some(({ group, role }) => group === 0 && role === 'leader');

@@ -1,34 +1,25 @@
 /** `--wait` of `shard split` and `shard move` ends with the work, and no earlier. */
 // real-time: nodes on real disks and sockets
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ShardTerritory } from '../../../../src/cluster/replica/shard/shard-territory.js';
-import { connect, type RunningNode, startNode, type Themis } from '../../../../src/index.js';
+import { connect, type Themis } from '../../../../src/index.js';
 import { Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { keepProcessAlive, nodeTimers, type Timers } from '../../../../src/runtime/io/index.js';
 import { pollMs } from '../../../../src/tools/cli/cluster/await-change.js';
 import { lineMs } from '../../../../src/tools/cli/text/progress.js';
-import { freeAddresses } from '../../../api/server/free-ports.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { patient } from '../../../promises/access.js';
+import { NodeWorld } from '../../../worlds/nodes.js';
 import { Machine } from '../in-process.js';
 
-const root = temporaryFolder();
 const release = keepProcessAlive();
-let peers: string[];
-let nodes: RunningNode[];
+const engine = { computeThreads: 1, segmentBytes: MiB, ...patient };
+const world = await NodeWorld.onSockets(4, { shards: 1, engine });
+const { peers } = world;
 let db: Themis;
 
 test.before(async () => {
-  peers = await freeAddresses(4);
-  const engine = { computeThreads: 1, segmentBytes: MiB, ...patient };
-  const shared = { peers, certificates: null, shards: 1, engine };
-  nodes = await Promise.all(
-    peers.map((listen, at) => startNode({ ...shared, listen, directory: join(root, `${at}`) })),
-  );
-  await Promise.all(nodes.map((node) => node.whenReady()));
+  await world.startAll([1, 2, 3, 4]);
   db = await connect(peers, { insecure: true });
   await db.batch(
     Array.from({ length: 100 }, (_, at) => ({ type: 'put', key: `${at}`, value: 'v' })),
@@ -37,8 +28,7 @@ test.before(async () => {
 
 test.after(async () => {
   await db.close();
-  await Promise.all(nodes.map((node) => node.stop()));
-  rmSync(root, { recursive: true });
+  await world.close();
   release();
 });
 
