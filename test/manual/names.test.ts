@@ -1,4 +1,5 @@
 /** The manual names only what the product has, and docs/reference/API.md all that it exports. */
+// always: any change can outdate a name in the manual
 import { EventEmitter } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';

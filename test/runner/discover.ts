@@ -57,7 +57,9 @@ function describe(name: string, path: string): TestFile {
 export function partsOf(files: readonly TestFile[]): Part[] {
   const groups = new Map<string, TestFile[]>();
   for (const file of files.filter(({ hasOwnProcess }) => !hasOwnProcess)) {
-    const folder = file.name.split('/').slice(0, -1).slice(0, 2);
+    // Quick files are so short that those of a whole group of folders share a process.
+    const depth = file.suite === 'quick' && !virtualTime.test(file.name) ? 1 : 2;
+    const folder = file.name.split('/').slice(0, -1).slice(0, depth);
     const name = [file.suite, ...folder].join('/');
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }

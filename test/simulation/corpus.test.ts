@@ -1,4 +1,5 @@
 /** Seeds that failed once are run for ever. */
+// always: the seeds that once failed
 import { test } from 'uvu';
 import { corpus } from './corpus.js';
 import { mustPass } from './seed-tests.js';

@@ -3,6 +3,7 @@
  * oracle and recover. A seed that fails prints the command that repeats it. Some seeds run twice:
  * the same seed is the same run.
  */
+// always: seeds of consensus under all faults
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
 /** The repository against its own rules; checks.test.ts shows that each rule can fail. */
+// always: any change can break a rule of the tree
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';

@@ -3,7 +3,7 @@
  *
  *   node dist/test/release/folders/write.js [--builds folder] <release>...
  *
- * Every store is killed under load. Its pack is checked in, and folders.test.ts opens it. A pack
+ * Every store is killed under load. Its pack is checked in, and release-tests.ts opens it. A pack
  * that exists keeps its stores, and gets only the kinds that it lacks.
  */
 import { fork } from 'node:child_process';
