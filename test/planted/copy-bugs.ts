@@ -105,7 +105,7 @@ export const copyBugs: readonly PlantedBug[] = [
     file: 'src/store/backup/archive/store-cuts.js',
     find: 'Math.max(beganMs, heldMs)',
     replace: 'Infinity',
-    test: 'test/simulation/archive/archive-seeds.test.js',
+    test: 'test/simulation/archive/archive-nodes.test.js',
     expects: 'slow cuts leave no gap, and have the writes of their times',
   },
 ];
