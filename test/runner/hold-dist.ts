@@ -1,6 +1,6 @@
 /**
  * Keeps `scripts/build.mjs --stale` from changing `dist` under a run. The lock is a read
- * transaction on an empty SQLite file: runs share it, and it ends with the process on every platform.
+ * transaction on an empty SQLite file: runs share it, and it ends with its process.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /** Seeds that failed once are run for ever. */
-// always: the seeds that once failed
 import { test } from 'uvu';
 import { corpus } from './corpus.js';
 import { mustPass } from './seed-tests.js';

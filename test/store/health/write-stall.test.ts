@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
 import { limits, validateOptions } from '../../../src/runtime/config/index.js';
-import { MemoryNetwork } from '../../../src/runtime/io/index.js';
+import { keepProcessAlive, MemoryNetwork } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
@@ -18,6 +18,8 @@ import {
 } from '../../worlds/embedded.js';
 
 const noticeMs = limits.writeStallMs + 2 * limits.healthPollMs;
+
+test.after(keepProcessAlive());
 
 test('only waiting without any commit is a stall', () => {
   const stall = new WriteStall();

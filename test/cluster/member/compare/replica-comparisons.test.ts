@@ -6,6 +6,7 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import { rangeMark } from '../../../../src/protocols/consensus/index.js';
 import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
 import type { ShardComparison } from '../../../../src/store/contract/index.js';
 import { differenceText } from '../../../../src/store/health/index.js';
@@ -313,4 +314,5 @@ test('the daily pass rests between its steps, and a restart resumes it', async (
   await trial.store.close();
 });
 
+test.after(keepProcessAlive());
 test.run();

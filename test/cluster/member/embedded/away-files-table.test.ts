@@ -1,6 +1,7 @@
 /** The whole table of away-files.ts. */
 // long: some hundred cases open a store four times each
 import { test } from 'uvu';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { type AwayCase, AwayFiles, awayFiles, pasts, returns } from './away-files.js';
 
 const table = new AwayFiles();
@@ -16,4 +17,5 @@ for (const files of Object.keys(awayFiles) as AwayCase[0][]) {
   }
 }
 
+test.after(keepProcessAlive());
 test.run();

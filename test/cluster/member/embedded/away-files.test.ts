@@ -1,5 +1,6 @@
 /** A few rows of away-files.ts; away-files-table.test.ts has all. */
 import { test } from 'uvu';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import { type AwayCase, AwayFiles } from './away-files.js';
 
 const table = new AwayFiles();
@@ -15,4 +16,5 @@ const rows: readonly AwayCase[] = [
 
 for (const row of rows) test(row.join(', '), () => table.check(row));
 
+test.after(keepProcessAlive());
 test.run();

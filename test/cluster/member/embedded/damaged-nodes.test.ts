@@ -9,7 +9,12 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
 import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
-import { readWhole, seededRandom, writeWhole } from '../../../../src/runtime/io/index.js';
+import {
+  keepProcessAlive,
+  readWhole,
+  seededRandom,
+  writeWhole,
+} from '../../../../src/runtime/io/index.js';
 import { deadline, pass, reseed } from '../../../fixtures/virtual-runtime.js';
 import {
   bytes,
@@ -188,4 +193,5 @@ for (let seed = first; seed < first + Number(process.env['THEMIS_FUZZ_RUNS'] ?? 
   });
 }
 
+test.after(keepProcessAlive());
 test.run();

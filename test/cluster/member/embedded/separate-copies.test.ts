@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../../../src/runtime/base/index.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
 import {
   bytes,
   type ClusterDisk,
@@ -57,4 +58,5 @@ test('the refusal that calls the right nodes older copies warns of that case', a
   assert.match(refusal.message, /opened separately makes the right folders look old/);
 });
 
+test.after(keepProcessAlive());
 test.run();
