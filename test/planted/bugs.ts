@@ -508,7 +508,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     find: `return a.rank - b.rank;`,
     replace: `return b.rank - a.rank;`,
     test: 'test/storage/blob/repair-queue.test.js',
-    expects: 'what can lose the least is first',
+    expects: 'what can lose least is first',
   },
   {
     name: 'a failed device is let go when a spare takes its place',

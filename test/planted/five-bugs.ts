@@ -24,7 +24,7 @@ export const fiveBugs: readonly PlantedBug[] = [
     find: 'minorityOf(Math.min(nodes, replicas))',
     replace: '1',
     test: 'test/storage/blob/fragment-zones.test.js',
-    expects: 'with five replicas a value that is written',
+    expects: 'with five replicas a value written with two nodes away',
   },
   {
     name: 'five: a second node may stop whatever the parity of large values',

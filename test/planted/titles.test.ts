@@ -1,5 +1,6 @@
 /** The test that must catch a planted bug still has its title. Many titles are put together. */
 // own process: it loads other test files, with a stand-in for uvu that runs none of their tests
+import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -23,7 +24,11 @@ registerHooks({
 test('every bug names a test of its file', async () => {
   const { titles }: { titles: string[] } = await import(standIn);
   const problems: string[] = [];
-  for (const [file, bugs] of Map.groupBy(testedBugs, (bug) => bug.test)) {
+  // Loading a file takes much longer than reading it.
+  const composed = testedBugs.filter((bug) => {
+    return !readFileSync(join(outputFolder, bug.test), 'utf8').includes(bug.expects);
+  });
+  for (const [file, bugs] of Map.groupBy(composed, (bug) => bug.test)) {
     titles.length = 0;
     await import(pathToFileURL(join(outputFolder, file)).href);
     const lost = bugs.filter(({ expects }) => !titles.some((title) => title.includes(expects)));
