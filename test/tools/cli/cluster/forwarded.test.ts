@@ -10,14 +10,12 @@ import { must } from '../../../../src/runtime/base/index.js';
 import { commands } from '../../../../src/tools/cli/commands.js';
 import { ClientNetwork } from '../../../api/client/client-network.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { patient } from '../../../promises/access.js';
 import { until } from '../../../promises/trial.js';
 import { NodeWorld, onSockets } from '../../../worlds/nodes.js';
 import { Machine } from '../in-process.js';
 import { runCli } from '../spawn-cli.js';
 
-const root = temporaryFolder();
 const engine = { segmentBytes: 2 << 20, computeThreads: 1, ...patient };
 const world = await NodeWorld.onSockets(3, { shards: 1, engine });
 let nodes: RunningNode[] = [];
@@ -128,14 +126,14 @@ test('the node of another cluster does not answer for this one', async () => {
       }
     }
     const both = ['--insecure', '--endpoints', `${lone},${member.address}`];
-    const backup = await runCli(['backup', 'b', ...both], { cwd: root });
+    const backup = await runCli(['backup', 'b', ...both], { cwd: world.root });
     assert.match(backup.err, 'THEMIS_CLUSTER_FOREIGN: The endpoints belong to different clu');
     const note = `note: ${silent} did not answer, and the cluster of ${lone} has no such node`;
     assert.match(await outputOf('cluster status', `${silent},${lone}`), note);
     const settings = JSON.stringify({ endpoints: lone, insecure: true });
-    writeFileSync(join(root, '0', 'settings.json'), settings);
-    const { err } = await runCli(['cluster', 'status', '--dir', '0'], { cwd: root });
-    assert.match(err, /THEMIS_CLUSTER_FOREIGN: .* and the node in .*0 to /);
+    writeFileSync(join(world.folder(1), 'settings.json'), settings);
+    const { err } = await runCli(['cluster', 'status', '--dir', 'n1'], { cwd: world.root });
+    assert.match(err, /THEMIS_CLUSTER_FOREIGN: .* and the node in .*n1 to /);
   });
 });
 
