@@ -165,7 +165,8 @@ export const collectionPages: Topic = {
       const seen = [ids(page).join('')];
       for (const link of ['cursor', 'previous', 'cursor'] as const) {
         while (page[link] !== undefined) {
-          page = await read(page[link]);
+          // A copy has the cursors too, as the JSON for a browser must.
+          page = await read({ ...page }[link]);
           seen.push(ids(page).join(''));
         }
       }

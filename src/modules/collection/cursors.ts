@@ -17,6 +17,7 @@ import {
   spanAfter,
 } from './ranges.js';
 import { sealed, unsealed } from './sealed-bytes.js';
+import type { QueryPage } from './types.js';
 
 export interface CursorQuery {
   readonly sorting: Sorting;
@@ -41,14 +42,43 @@ export interface CursorPosition {
 const flags = { reverse: 1, isBackward: 2, includesKey: 4 } as const;
 const checksumBytes = 4;
 
-export function cursorAt(query: CursorQuery, position: CursorPosition): string {
+/** Seals its cursor at the first call: that takes longer than a short page, and many go unread. */
+type LazyCursor = () => string;
+
+export function cursorAt(query: CursorQuery, position: CursorPosition): LazyCursor {
   const { key } = position;
   const start = query.sorting.prefix.length;
   const text = Buffer.allocUnsafe(1 + key.length - start);
   text[0] = flagsOf(query, position);
   copyBytes(text, 1, key, start, key.length - start);
-  // The start of a scope determines its end.
-  return sealed(query.secret, query.scope.gte, text).toString('base64url');
+  let cursor: string | undefined;
+  return () => {
+    // The start of a scope determines its end.
+    cursor ??= sealed(query.secret, query.scope.gte, text).toString('base64url');
+    return cursor;
+  };
+}
+
+/** Its cursors are own properties, so copies and JSON have them. */
+export function pageWith<T>(records: T[], next?: LazyCursor, before?: LazyCursor): QueryPage<T> {
+  if (before !== undefined) {
+    return {
+      records,
+      get cursor() {
+        return next?.();
+      },
+      get previous() {
+        return before();
+      },
+    };
+  }
+  if (next === undefined) return { records, cursor: undefined };
+  return {
+    records,
+    get cursor() {
+      return next();
+    },
+  };
 }
 
 function flagsOf({ reverse }: CursorQuery, { isBackward, includesKey }: CursorPosition): number {
