@@ -1,4 +1,5 @@
 /** Scenarios in which processes are killed, stopped, or started twice. */
+import { join } from 'node:path';
 import { messageOf } from '../../../runtime/base/index.js';
 import { clientHosts } from '../rig/clients.js';
 import { founders } from '../rig/own-cluster.js';
@@ -79,6 +80,8 @@ async function startTwice(stage: Stage): Promise<void> {
   const copy = async (): Promise<void> => {
     await cluster.end([host], 'SIGTERM');
     await cluster.replaceFolder('copy', host);
+    // As on another machine: a copy that finds its original by the saved settings refuses to start.
+    stage.site.deps.fileSystem.unlink(join(cluster.folderOf('copy'), 'settings.json'));
     await cluster.start([host]);
     await cluster.healthy();
   };
