@@ -65,11 +65,11 @@ function whyWaiting(node: RunningNode): string {
 }
 
 /** Runs `body` with stopped nodes that hold the keys. */
-function withNodes(count: number, body: (world: NodeWorld) => Promise<void>, extra = {}) {
+function withNodes(count: number, body: (world: NodeWorld) => Promise<void>) {
   return async () => {
     const world = new NodeWorld(count);
     try {
-      await world.startAll(numbersOf(world), { ...options, engine: { ...engine, ...extra } });
+      await world.startAll(numbersOf(world), options);
       const client = await clientOf(world);
       for (const key of keys) await client.put(Buffer.from(key), Buffer.from(value));
       await client.close();
@@ -137,21 +137,33 @@ for (const count of [1, 3]) {
   );
 }
 
+/** Overwrites the keys of a lone node until its log has lost their first puts. */
+async function outgrowLog(world: NodeWorld): Promise<void> {
+  const sequences = () =>
+    fs.readdirSync(`${world.folder(1)}/log`).map((name) => parseInt(name, 10));
+  await world.startAll([1], { ...options, engine: { ...engine, snapshotLogBytes: 64 * KiB } });
+  const client = await clientOf(world);
+  while (sequences().some((sequence) => sequence <= 2)) {
+    for (const key of keys) await client.put(Buffer.from(key), Buffer.from(value));
+  }
+  await client.close();
+  await stopAll(world);
+}
+
 test(
-  'a lone node is also refused without the states that its log continues',
-  withNodes(
-    1,
-    async (world) => {
-      const putBack = takeAway(`${world.folder(1)}/shards`, all);
-      assert.match(
-        await refusalOfLone(world),
-        /group-1 is missing.*Put the missing files back.*empty folder, and restore a backup/,
-      );
-      putBack();
-      await expectWhole(world);
-    },
-    { snapshotLogBytes: 64 * KiB },
-  ),
+  'a lone node without its states rebuilds them from a whole log, and is refused without one',
+  withNodes(1, async (world) => {
+    takeAway(`${world.folder(1)}/shards`, all);
+    await expectWhole(world);
+    await outgrowLog(world);
+    const putBack = takeAway(`${world.folder(1)}/shards`, all);
+    assert.match(
+      await refusalOfLone(world),
+      /group-1 is missing.*Put the missing files back.*empty folder, and restore a backup/,
+    );
+    putBack();
+    await expectWhole(world);
+  }),
 );
 
 const gone = (shard: string) => fs.rmSync(shard, { recursive: true });

@@ -213,7 +213,8 @@ test('a learner with such a copy becomes a voter only when it has the rest', () 
 test('a wrong record is not copied, and its source is repaired', () =>
   DirectedCluster.with(9, (cluster) => {
     const absence = new Absence(cluster, 2, 30);
-    cluster.pass(1_000);
+    // The cleanup after the writes reads the state, and would find the record before the copy does.
+    cluster.pass(2_000);
     const state = `${location}/shards/group-${absence.shard}/state`;
     absence.leader.healing.suffered('state');
     const flip = (record: Uint8Array) => record.fill(1, 100, 101);
