@@ -206,15 +206,19 @@ testAddon('a snapshot protects the tables that stay when others of their group g
   const db = await open(folder, { snapshotLogBytes: 4 << 20 });
   // Each write also changes the state's own record, the last key, so only last keys spare tables.
   await load(db, records - 1_010, records - 1_000);
+  // It takes a snapshot. A second one would group the tables that this one has missed.
   await db.compactRange(keyAt(records - 1_010), '~');
-  await db.takeSnapshot();
-  await db.close();
+  await closeWithLog(db);
   const kept = names().filter((name) => before.includes(name));
   assert.ok(kept.length > 0 && kept.length < before.length, `${kept} of ${before}`);
-  wreckTable(join(snapshotIn(folder), must(kept[0], 'it is not empty')));
-  const again = await open(folder);
-  await scanAll?.(again, records);
-  await again.close();
+  for (const name of kept) {
+    const copy = copyOf(folder);
+    wreckTable(join(snapshotIn(copy), name));
+    const again = await open(copy);
+    await scanAll?.(again, records);
+    await again.close();
+    rmSync(copy, { recursive: true });
+  }
 });
 
 testAddon(
@@ -240,7 +244,13 @@ testAddon(
     assert.ok(tables.length > limits.groupTablesMax, `${tables}`);
     await load(db, count - 1, count);
     await rewrite(10_000);
-    await until('the snapshot is renewed', () => {
+    let wroteMs = Number.NEGATIVE_INFINITY;
+    await until('the snapshot is renewed', async () => {
+      // A pause of the writes would renew it, too.
+      if (performance.now() - wroteMs > limits.pauseMs / 3) {
+        await load(db, count - 50, count);
+        wroteMs = performance.now();
+      }
       return snapshots().every((name) => name !== first && name.endsWith('.linked'));
     });
     await state.close();

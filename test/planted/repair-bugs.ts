@@ -115,8 +115,8 @@ export const repairBugs: readonly PlantedBug[] = [
     find: 'kept.flatMap(',
     replace: 'before.flatMap(',
     test: damage,
-    filter: 'follows compactions',
-    expects: 'a snapshot follows compactions',
+    filter: 'protects the tables that stay',
+    expects: 'a snapshot protects the tables that stay',
   },
   {
     name: 'a salvaged state gives the older value of a damaged key',

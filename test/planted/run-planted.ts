@@ -67,6 +67,9 @@ export class Plantation {
       const [from, to] = [path.join(outputFolder, part), path.join(this.#output, part)];
       fs.cpSync(from, to, { recursive: true, filter: (name) => !/\.(map|d\.ts)$/.test(name) });
     }
+    // The command line of the tests, from the sources that get the edits.
+    fs.mkdirSync(path.join(this.#output, 'bundle/admin/cli'), { recursive: true });
+    this.#write('bundle/admin/cli/main.js', "import '../../../src/tools/cli/main.js';");
     for (const beside of ['node_modules', 'build', 'prebuilds', 'package.json', 'docs']) {
       const target = path.join(packageRoot, beside);
       if (fs.existsSync(target)) fs.symlinkSync(target, path.join(this.#root, beside));
