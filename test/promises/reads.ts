@@ -385,9 +385,13 @@ export const reads: Topic = {
     keys: [a],
     range,
   }) => {
-    await until('it is healthy', async () => (await db.health()).verdict === 'healthy');
-    const { mayFail, nodes } = await db.health();
-    assert.is(mayFail, nodes.length < 3 ? 0 : 1);
+    // During a change of leader, a replica that has given the old one up does not count.
+    await until('it is healthy, and counts its spare node', async () => {
+      const { verdict, mayFail, nodes } = await db.health();
+      const spare = nodes.length < 3 ? 0 : 1;
+      assert.ok(mayFail <= spare, `${mayFail} of ${nodes.length} nodes may fail`);
+      return verdict === 'healthy' && mayFail === spare;
+    });
     await db.put(a, 'value');
     await db.clear(range);
     const [last] = (await db.events()).filter(({ event }) => event === 'keys cleared').slice(-1);
