@@ -1,7 +1,9 @@
 /** Answers the calls about values that travel in chunks, and about the fragments of large values. */
+
 import { harmless, malformed, ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ServedFragments, ServedValues } from '../../../store/contract/index.js';
+import type { SnapshotPin } from '../../../store/scans/index.js';
 import type { Handlers, Resource, Resources } from '../../frames/index.js';
 import { handlersOf } from '../calls/binding.js';
 import { StripedValue, type ValueCaller } from './striped-value.js';
@@ -59,17 +61,22 @@ export function fragmentHandlers(fragments: () => ServedFragments): Handlers {
 /** A value of a whole store. The caller requests each chunk. */
 export class ServedValue implements Resource {
   readonly #pieces: AsyncGenerator<Uint8Array, undefined, undefined>;
+  readonly #pin: SnapshotPin | undefined;
 
-  constructor(chunks: AsyncIterable<Uint8Array>) {
+  /** The pin lasts until the caller closes the value, so that a leaving owner waits for that. */
+  constructor(chunks: AsyncIterable<Uint8Array>, pin?: SnapshotPin) {
     this.#pieces = piecesOf(chunks);
+    this.#pin = pin;
   }
 
   /** The next chunk; undefined after the last. */
   async next(): Promise<Uint8Array | undefined> {
-    return (await this.#pieces.next()).value;
+    const next = () => this.#pieces.next();
+    return (await (this.#pin?.use(next) ?? next())).value;
   }
 
   close(): void {
+    this.#pin?.close();
     this.#pieces.return(undefined).catch(harmless('the reader is gone'));
   }
 }

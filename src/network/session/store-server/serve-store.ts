@@ -12,7 +12,6 @@ import {
   omittedValues,
 } from '../../../storage/state/index.js';
 import type { PublicStore, ScanPoint, ShardCommand } from '../../../store/contract/index.js';
-import { pinnedChunks } from '../../../store/scans/index.js';
 import type { ChangeFeed } from '../../../store/watch/index.js';
 import {
   type CommandOutcome,
@@ -183,8 +182,8 @@ function valueHandlers(store: ServedStore, calls: ServedCalls): Handlers {
     openValue: (number, at, range, key) => {
       return calls.readAt(at, async (_, held) => {
         const chunks = store.getStream(key, range, versionAt(at));
-        const holder = calls.holder('stream', held);
-        resources.add(number, new ServedValue(pinnedChunks(calls.pins, holder, chunks)));
+        const pin = calls.pins.grant(calls.holder('stream', held), () => chunks.return());
+        resources.add(number, new ServedValue(chunks, pin));
         await calls.gate(held);
       });
     },
