@@ -64,9 +64,6 @@ struct Contestant {
   std::function<void(uint8_t* stripe)> run;
 };
 
-// As in a store, which reads what it has coded right away.
-constexpr bool kIsStreaming = false;
-
 size_t rounds, cold_bytes;
 double sample_seconds;
 uint8_t* arena;
@@ -124,7 +121,7 @@ Stripe stripe_at(uint8_t* base, const Cell& cell) { return {base, cell.shard, ce
 Contestant themis_coder(const Coder& coder, const Matrix& matrix, const Cell& cell) {
   auto plan = std::make_shared<CodingPlan>(coder, matrix);
   return {std::string("themis ") + coder.name, [plan, cell](uint8_t* base) {
-            multiply(*plan, stripe_at(base, cell), kIsStreaming);
+            multiply(*plan, stripe_at(base, cell));
           }};
 }
 
@@ -206,7 +203,7 @@ void check(const Cell& cell) {
   const Matrix matrix = encoding(cell.k, cell.m);
   auto plan = std::make_shared<CodingPlan>(fastest_coder(), matrix);
   for (size_t at = 0; at + bytes <= arena_bytes; at += bytes) {
-    multiply(*plan, stripe_at(arena + at, cell), true);
+    multiply(*plan, stripe_at(arena + at, cell));
   }
   std::vector<Contestant> contestants = {
       {std::string("themis ") + fastest_coder().name, [plan, cell](uint8_t* base) {
@@ -231,7 +228,7 @@ void checksums(const Cell& cell) {
   auto results = std::make_shared<std::vector<uint32_t>>(shards * (cell.shard / block));
   std::vector<Contestant> contestants = {
       {std::string("themis ") + fastest_coder().name, [=](uint8_t* base) {
-         multiply_checksums(*plan, stripe_at(base, cell), kIsStreaming, block, crc32c,
+         multiply_checksums(*plan, stripe_at(base, cell), block, crc32c,
                             results->data());
        }}};
 #if !defined(THEMIS_WITHOUT_ISAL)
@@ -292,13 +289,13 @@ void threads(const Cell& cell) {
       for (size_t i = 0; i < count; i += 1) {
         workers.emplace_back([&, i] {
           const Stripe stripe = stripe_at(arena + i * stripe_bytes, cell);
-          for (size_t call = 0; call < 20; call += 1) multiply(plan, stripe, false);
+          for (size_t call = 0; call < 20; call += 1) multiply(plan, stripe);
           ready += 1;
           while (ready < count) {
           }
           size_t done = 0;
           while (!stop) {
-            multiply(plan, stripe, false);
+            multiply(plan, stripe);
             done += 1;
           }
           calls += done;

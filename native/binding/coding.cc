@@ -115,15 +115,11 @@ napi_value multiply(napi_env env, napi_callback_info info) {
   Call call;
   const kernel::CodingPlan* plan = nullptr;
   kernel::Stripe stripe;
-  uint64_t streaming = 0;
-  if (!open(env, info, 6, call)) {
-    return refuse(env, "multiply takes (plan, slab, offset, stride, length, streaming)");
+  if (!open(env, info, 5, call)) {
+    return refuse(env, "multiply takes (plan, slab, offset, stride, length)");
   }
   if (const char* reason = read_stripe(call, plan, stripe)) return refuse(env, reason);
-  if (!read_integer(env, call.values[5], 1, streaming)) {
-    return refuse(env, "streaming is not 0 or 1");
-  }
-  kernel::multiply(*plan, stripe, streaming == 1);
+  kernel::multiply(*plan, stripe);
   count_for_trial(env, call.coder, plan->sources().size() * stripe.length);
   return nullptr;
 }
@@ -147,21 +143,17 @@ napi_value multiply_checksums(napi_env env, napi_callback_info info) {
   Call call;
   const kernel::CodingPlan* plan = nullptr;
   kernel::Stripe stripe;
-  uint64_t streaming = 0, block = 0;
+  uint64_t block = 0;
   View<uint32_t> results;
-  if (!open(env, info, 8, call)) {
+  if (!open(env, info, 7, call)) {
     return refuse(env,
-                  "multiplyChecksums takes (plan, slab, offset, stride, length, streaming, block, "
-                  "results)");
+                  "multiplyChecksums takes (plan, slab, offset, stride, length, block, results)");
   }
   if (const char* reason = read_stripe(call, plan, stripe)) return refuse(env, reason);
-  if (!read_integer(env, call.values[5], 1, streaming)) {
-    return refuse(env, "streaming is not 0 or 1");
-  }
-  if (!read_integer(env, call.values[6], kNumberMax, block) || block == 0) {
+  if (!read_integer(env, call.values[5], kNumberMax, block) || block == 0) {
     return refuse(env, "block is not a positive integer");
   }
-  if (!read_view(env, call.values[7], napi_uint32_array, results)) {
+  if (!read_view(env, call.values[6], napi_uint32_array, results)) {
     return refuse(env, "results is not a Uint32Array");
   }
   const size_t blocks = stripe.length / block + (stripe.length % block == 0 ? 0 : 1);
@@ -170,8 +162,7 @@ napi_value multiply_checksums(napi_env env, napi_callback_info info) {
     return refuse(env, "results has fewer elements than there are blocks");
   }
   static const kernel::Crc32c crc32c = kernel::best_crc32c();
-  kernel::multiply_checksums(*plan, stripe, streaming == 1, static_cast<size_t>(block), crc32c,
-                             results.data);
+  kernel::multiply_checksums(*plan, stripe, static_cast<size_t>(block), crc32c, results.data);
   count_for_trial(env, call.coder, plan->sources().size() * stripe.length);
   return nullptr;
 }

@@ -17,9 +17,8 @@ inline constexpr size_t kPassRowsMax = 8;
 inline constexpr size_t kNoDifference = ~size_t{0};
 
 enum class Sink {
-  kStore,    // through the caches
-  kStream,   // past them; targets must be aligned to 64 bytes
-  kCompare,  // nothing is written
+  kStore,    // the sums are written to the targets
+  kCompare,  // they are compared with the targets
 };
 
 // How many bytes ahead a pass prefetches into the first and into the second cache; 0: not at all.
@@ -37,7 +36,6 @@ struct CodingPass {
   size_t length;
   Sink sink;
   Prefetch prefetch;
-  uint8_t* const* copies;  // null, or where streamed sums are stored, too
 };
 
 // kNoDifference, or for kCompare the lowest position at which a target is not the sum.
@@ -53,7 +51,6 @@ struct Coder {
   const RunPass* passes;  // [rows - 1]
   // Null, or passes for paired tables (coding.cc), which skip a quarter of the products.
   const RunPass* paired_passes;
-  void (*fence)();  // makes streamed stores visible before later stores
 };
 
 struct CoderList {

@@ -36,9 +36,6 @@ struct Vectors {
   THEMIS_CODER_INLINE static void store(uint8_t* bytes, Vector value) {
     _mm256_storeu_si256(reinterpret_cast<__m256i*>(bytes), value);
   }
-  THEMIS_CODER_INLINE static void stream(uint8_t* bytes, Vector value) {
-    _mm256_stream_si256(reinterpret_cast<__m256i*>(bytes), value);
-  }
   THEMIS_CODER_INLINE static Operand prepare(Vector value) {
     const __m256i nibble = _mm256_set1_epi8(15);
     return {_mm256_and_si256(value, nibble),
@@ -70,8 +67,7 @@ constexpr RunPass kPairedPasses[] = {run<1>, run<2, true>, run<3, true>, run<4, 
 }  // namespace
 
 const Coder kCoderAvx2 = {
-    "avx2", kAvx2, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses,
-    x86::fence};
+    "avx2", kAvx2, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses};
 
 }  // namespace themis::kernel
 

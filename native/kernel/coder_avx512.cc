@@ -39,9 +39,6 @@ struct Vectors {
   THEMIS_CODER_INLINE static void store(uint8_t* bytes, Vector value) {
     _mm512_storeu_si512(bytes, value);
   }
-  THEMIS_CODER_INLINE static void stream(uint8_t* bytes, Vector value) {
-    _mm512_stream_si512(reinterpret_cast<__m512i*>(bytes), value);
-  }
   THEMIS_CODER_INLINE static Operand prepare(Vector value) {
     const __m512i nibble = _mm512_set1_epi8(15);
     return {_mm512_and_si512(value, nibble), _mm512_and_si512(_mm512_srli_epi64(value, 4), nibble)};
@@ -71,7 +68,7 @@ constexpr RunPass kPairedPasses[] = {run<1>, run<2, true>, run<3, true>, run<4, 
 
 const Coder kCoderAvx512 = {
     "avx512", kAvx512f | kAvx512bw, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses,
-    kPairedPasses, x86::fence};
+    kPairedPasses};
 
 }  // namespace themis::kernel
 

@@ -31,9 +31,6 @@ struct Vectors {
   THEMIS_CODER_INLINE static void store(uint8_t* bytes, Vector value) {
     _mm256_storeu_si256(reinterpret_cast<__m256i*>(bytes), value);
   }
-  THEMIS_CODER_INLINE static void stream(uint8_t* bytes, Vector value) {
-    _mm256_stream_si256(reinterpret_cast<__m256i*>(bytes), value);
-  }
   THEMIS_CODER_INLINE static Operand prepare(Vector value) { return value; }
   THEMIS_CODER_INLINE static Coefficient coefficient(const uint8_t* tables) {
     return _mm256_set1_epi64x(x86::load_i64(tables));
@@ -58,8 +55,7 @@ constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>};
 }  // namespace
 
 const Coder kCoderGfni256 = {
-    "gfni256", kGfni | kAvx2, 4, Vectors::kCoefficientBytes, expand_affine, kPasses, nullptr,
-    x86::fence};
+    "gfni256", kGfni | kAvx2, 4, Vectors::kCoefficientBytes, expand_affine, kPasses, nullptr};
 
 }  // namespace themis::kernel
 

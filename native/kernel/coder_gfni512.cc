@@ -39,9 +39,6 @@ struct Vectors {
   THEMIS_CODER_INLINE static void store(uint8_t* bytes, Vector value) {
     _mm512_storeu_si512(bytes, value);
   }
-  THEMIS_CODER_INLINE static void stream(uint8_t* bytes, Vector value) {
-    _mm512_stream_si512(reinterpret_cast<__m512i*>(bytes), value);
-  }
   THEMIS_CODER_INLINE static Operand prepare(Vector value) { return value; }
   THEMIS_CODER_INLINE static Coefficient coefficient(const uint8_t* tables) {
     return _mm512_set1_epi64(x86::load_i64(tables));
@@ -68,7 +65,7 @@ constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>};
 
 const Coder kCoderGfni512 = {
     "gfni512", kGfni | kAvx512f | kAvx512bw, 4, Vectors::kCoefficientBytes, expand_affine, kPasses,
-    nullptr, x86::fence};
+    nullptr};
 
 }  // namespace themis::kernel
 

@@ -1,5 +1,5 @@
 // Coding on ARMv8: nibble lookups by the table instruction, sixteen bytes at once. Every aarch64
-// CPU has it. There are no stores past the caches that intrinsics could name: streaming is storing.
+// CPU has it.
 #include "coder.h"
 
 #if defined(__aarch64__) || defined(_M_ARM64) || defined(THEMIS_EMULATED_VECTORS)
@@ -33,7 +33,6 @@ struct Vectors {
   THEMIS_CODER_INLINE static Vector zero() { return vdupq_n_u8(0); }
   THEMIS_CODER_INLINE static Vector load(const uint8_t* bytes) { return vld1q_u8(bytes); }
   THEMIS_CODER_INLINE static void store(uint8_t* bytes, Vector value) { vst1q_u8(bytes, value); }
-  THEMIS_CODER_INLINE static void stream(uint8_t* bytes, Vector value) { store(bytes, value); }
   THEMIS_CODER_INLINE static Operand prepare(Vector value) {
     return {vandq_u8(value, vdupq_n_u8(15)), vshrq_n_u8(value, 4)};
   }
@@ -57,7 +56,7 @@ constexpr RunPass kPairedPasses[] = {run<1>, run<2, true>, run<3, true>, run<4, 
 }  // namespace
 
 const Coder kCoderNeon = {
-    "neon", 0, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses, no_fence};
+    "neon", 0, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses};
 
 }  // namespace themis::kernel
 

@@ -56,9 +56,8 @@ inline size_t finish(const CodingPass& pass, size_t at, size_t length,
     for (size_t byte = 0; byte < length; byte += 1) {
       const uint8_t start = pass.initial == nullptr ? uint8_t{0} : pass.initial[row][at + byte];
       const uint8_t sum = static_cast<uint8_t>(rows[row][byte] ^ start);
-      if (pass.sink != Sink::kCompare) {
+      if (pass.sink == Sink::kStore) {
         target[byte] = sum;
-        if (pass.copies != nullptr) pass.copies[row][at + byte] = sum;
       } else if (target[byte] != sum && at + byte < lowest) {
         lowest = at + byte;
       }
@@ -94,6 +93,6 @@ constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>, run<5>, run<6>, r
 
 }  // namespace
 
-const Coder kCoderScalar = {"scalar", 0, 8, kTableBytes, expand, kPasses, nullptr, no_fence};
+const Coder kCoderScalar = {"scalar", 0, 8, kTableBytes, expand, kPasses, nullptr};
 
 }  // namespace themis::kernel

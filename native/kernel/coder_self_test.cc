@@ -5,7 +5,6 @@
 
 #include "coding.h"
 #include "coding_build.h"
-#include "tuning.h"
 
 namespace themis::kernel {
 
@@ -15,8 +14,8 @@ namespace {
 constexpr size_t kLength = kStepMax + 3;
 constexpr size_t kStride = kStepMax + kLine;
 
-constexpr Method kMethods[] = {
-    {{0, 0}, false}, {{0, 0}, true}, {{64, 64}, false}, {{64, 64}, true}};
+// Some coders have a loop of their own for the first.
+constexpr Prefetch kTestedPrefetches[] = {{0, 0}, {64, 64}};
 
 // Sources come first. In a paired matrix an odd row repeats the row before it, neighbours swapped.
 Matrix matrix_for(size_t columns, size_t rows, bool paired) {
@@ -46,9 +45,9 @@ bool agrees(const Coder& coder, const Matrix& matrix, const Stripe& stripe) {
   }
   const CodingPlan plan(coder, matrix);
   uint8_t* targets = stripe.base + columns * kStride;
-  for (const Method& method : kMethods) {
+  for (const Prefetch& prefetch : kTestedPrefetches) {
     std::fill_n(targets, expected.size(), uint8_t{0});
-    multiply_by(plan, stripe, method);
+    multiply_by(plan, stripe, prefetch);
     if (!std::equal(expected.begin(), expected.end(), targets)) return false;
   }
   if (verify(plan, stripe) != kNoDifference) return false;

@@ -35,9 +35,6 @@ struct Vectors {
   THEMIS_CODER_INLINE static void store(uint8_t* bytes, Vector value) {
     _mm_storeu_si128(reinterpret_cast<__m128i*>(bytes), value);
   }
-  THEMIS_CODER_INLINE static void stream(uint8_t* bytes, Vector value) {
-    _mm_stream_si128(reinterpret_cast<__m128i*>(bytes), value);
-  }
   THEMIS_CODER_INLINE static Operand prepare(Vector value) {
     const __m128i nibble = _mm_set1_epi8(15);
     return {_mm_and_si128(value, nibble), _mm_and_si128(_mm_srli_epi64(value, 4), nibble)};
@@ -64,8 +61,7 @@ constexpr RunPass kPairedPasses[] = {run<1>, run<2, true>, run<3, true>, run<4, 
 }  // namespace
 
 const Coder kCoderSsse3 = {
-    "ssse3", kSsse3, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses,
-    x86::fence};
+    "ssse3", kSsse3, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses};
 
 }  // namespace themis::kernel
 

@@ -13,8 +13,4 @@ inline long long load_i64(const uint8_t* bytes) {
   return word;
 }
 
-// Streamed stores are weakly ordered. Without this fence, another thread could see a "done" flag
-// and then old bytes.
-inline void fence() { _mm_sfence(); }
-
 }  // namespace themis::kernel::x86

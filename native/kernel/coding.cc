@@ -21,20 +21,15 @@ constexpr size_t kCachedBytesMax = 2 * 1024 * 1024;
 
 constexpr Prefetch kNoPrefetch = {0, 0};
 
-Method tuned_method(const CodingPlan& plan, size_t length, bool streaming) {
+Prefetch tuned_prefetch(const CodingPlan& plan, size_t length) {
   const size_t sources = plan.sources().size();
   const bool is_large = (sources + plan.targets().size()) * length > kCachedBytesMax;
-  const Load load = streaming ? Load::kStreamed : is_large ? Load::kLarge : Load::kCached;
-  return method_for(plan.coder(), load, sources);
+  return prefetch_for(plan.coder(), is_large ? Load::kLarge : Load::kCached, sources);
 }
 
-// Checksums are made chunk by chunk, while a chunk is in a cache. In cache the time of starting a
-// checksum counts, and larger chunks are better; from memory smaller ones are, of which the second
-// cache holds the present and the next.
-constexpr size_t kCachedChunk = 8192;
-constexpr size_t kStreamedChunk = 2048;
-// Of streamed targets the checksum is made from copies of a chunk.
-constexpr size_t kCopiedTargetsMax = 8;
+// Checksums are made chunk by chunk, while a chunk is in a cache. Starting a checksum takes time,
+// so smaller chunks are slower.
+constexpr size_t kChunkBytes = 8192;
 
 // `count` in as few groups of at most `max` as possible, all about as large.
 std::vector<CodingPlan::Group> groups_of(size_t count, size_t max) {
@@ -110,7 +105,6 @@ Shards locate(const CodingPlan& plan, const Stripe& stripe) {
 struct Work {
   Sink sink;
   Prefetch prefetch;
-  uint8_t* const* copies;  // of streamed targets, or null
 };
 
 bool is_one_pass(const CodingPlan& plan) {
@@ -136,8 +130,7 @@ size_t run_rows(const CodingPlan& plan, size_t row_group, const uint8_t* const* 
     const CodingPlan::Pass& pass = plan.pass(row_group, group);
     difference = pass.run({sources + first_column, count, last ? targets + first_row : sum_list,
                            initial, plan.tables(pass), length, last ? work.sink : Sink::kStore,
-                           work.prefetch,
-                           last && work.copies != nullptr ? work.copies + first_row : nullptr});
+                           work.prefetch});
   }
   return difference;
 }
@@ -153,17 +146,12 @@ size_t run_range(const CodingPlan& plan, const Shards& shards, size_t begin, siz
     block = std::clamp(block, kBlockMin, kBlockMax);
   }
   Shards moved;
-  uint8_t* moved_copies[kShardsMax];
   for (size_t at = begin; at < end; at += block) {
     const size_t size = std::min(block, end - at);
     for (size_t i = 0; i < source_count; i += 1) moved.sources[i] = shards.sources[i] + at;
     for (size_t i = 0; i < target_count; i += 1) moved.targets[i] = shards.targets[i] + at;
     size_t lowest = kNoDifference;
     Work rows_work = work;
-    if (work.copies != nullptr) {
-      for (size_t i = 0; i < target_count; i += 1) moved_copies[i] = work.copies[i] + (at - begin);
-      rows_work.copies = moved_copies;
-    }
     for (size_t group = 0; group < plan.row_groups().size(); group += 1) {
       const size_t difference =
           run_rows(plan, group, moved.sources, moved.targets, size, rows_work);
@@ -176,21 +164,16 @@ size_t run_range(const CodingPlan& plan, const Shards& shards, size_t begin, siz
 }
 
 // Where the shards are aligned alike, the bytes before their first whole line are a range of their
-// own: vectors then never straddle lines, and may be streamed.
+// own: vectors then never straddle lines.
 size_t run_stripe(const CodingPlan& plan, const Stripe& stripe, Work work) {
   const Shards shards = locate(plan, stripe);
   const bool alike = stripe.stride % kLine == 0;
   const size_t head = alike ? std::min(distance_to_line(stripe.base), stripe.length) : 0;
-  if (!alike && work.sink == Sink::kStream) work.sink = Sink::kStore;
   if (head > 0) {
-    const Sink sink = work.sink == Sink::kStream ? Sink::kStore : work.sink;
-    const Work first = {sink, kNoPrefetch, nullptr};
-    const size_t difference = run_range(plan, shards, 0, head, first);
+    const size_t difference = run_range(plan, shards, 0, head, {work.sink, kNoPrefetch});
     if (difference != kNoDifference) return difference;
   }
-  const size_t difference = run_range(plan, shards, head, stripe.length - head, work);
-  if (work.sink == Sink::kStream) plan.coder().fence();
-  return difference;
+  return run_range(plan, shards, head, stripe.length - head, work);
 }
 
 }  // namespace
@@ -246,13 +229,12 @@ const CodingPlan& TunedPlan::current() {
   return plan_;
 }
 
-void multiply(const CodingPlan& plan, const Stripe& stripe, bool streaming) {
-  multiply_by(plan, stripe, tuned_method(plan, stripe.length, streaming));
+void multiply(const CodingPlan& plan, const Stripe& stripe) {
+  multiply_by(plan, stripe, tuned_prefetch(plan, stripe.length));
 }
 
-void multiply_by(const CodingPlan& plan, const Stripe& stripe, Method method) {
-  const Sink sink = method.streams ? Sink::kStream : Sink::kStore;
-  run_stripe(plan, stripe, {sink, method.prefetch, nullptr});
+void multiply_by(const CodingPlan& plan, const Stripe& stripe, Prefetch prefetch) {
+  run_stripe(plan, stripe, {Sink::kStore, prefetch});
 }
 
 void multiply_at(const CodingPlan& plan, const uint8_t* const* sources, uint8_t* const* targets,
@@ -260,109 +242,39 @@ void multiply_at(const CodingPlan& plan, const uint8_t* const* sources, uint8_t*
   Shards shards;
   std::copy_n(sources, plan.sources().size(), shards.sources);
   std::copy_n(targets, plan.targets().size(), shards.targets);
-  const Prefetch prefetch = tuned_method(plan, length, false).prefetch;
-  run_range(plan, shards, 0, length, {Sink::kStore, prefetch, nullptr});
+  run_range(plan, shards, 0, length, {Sink::kStore, tuned_prefetch(plan, length)});
 }
 
 size_t verify(const CodingPlan& plan, const Stripe& stripe) {
-  const Prefetch prefetch = tuned_method(plan, stripe.length, false).prefetch;
-  return run_stripe(plan, stripe, {Sink::kCompare, prefetch, nullptr});
+  return run_stripe(plan, stripe, {Sink::kCompare, tuned_prefetch(plan, stripe.length)});
 }
 
-namespace {
-
-// The chunks of a call of multiply_checksums. They are streamed only where every chunk starts with
-// a line.
-class ChecksumPass {
- public:
-  ChecksumPass(const CodingPlan& plan, const Stripe& stripe, bool streaming, size_t block)
-      : plan_(plan),
-        shards_(locate(plan, stripe)),
-        length_(stripe.length),
-        source_count_(plan.sources().size()),
-        target_count_(plan.targets().size()),
-        method_(tuned_method(plan, stripe.length, streaming)),
-        from_memory_(streaming),
-        streamed_(method_.streams && target_count_ <= kCopiedTargetsMax &&
-                  stripe.stride % kLine == 0 && block % kLine == 0 &&
-                  distance_to_line(stripe.base) == 0) {
-    for (size_t i = 0; streamed_ && i < target_count_; i += 1) copy_list_[i] = copies_[i];
-  }
-
-  size_t chunk() const { return from_memory_ ? kStreamedChunk : kCachedChunk; }
-
-  // Codes [begin, begin + size), size <= chunk(), and continues the checksums over it. Prefetches
-  // the next chunk meanwhile, half during coding and half during checksumming, so that memory is
-  // always busy.
-  void run(size_t begin, size_t size, Crc32c crc32c, uint32_t* crcs) {
-    const size_t next = begin + size;
-    const size_t ahead = from_memory_ ? std::min(size, length_ - next) : 0;
-    const size_t half = ahead / 2 / kHalfUnit * kHalfUnit;
-    code(begin, half, {0, size}, 0);
-    code(begin + half, size - half, from_memory_ ? kNoPrefetch : method_.prefetch, half);
-    for (size_t i = 0; i < source_count_; i += 1) {
-      for (size_t line = half; line < ahead; line += kLine) {
-        THEMIS_PREFETCH_SECOND(shards_.sources[i] + next + line);
-      }
-      crcs[i] = crc32c(shards_.sources[i] + begin, size, crcs[i]);
-    }
-    for (size_t i = 0; i < target_count_; i += 1) {
-      uint32_t& crc = crcs[source_count_ + i];
-      crc = crc32c(streamed_ ? copies_[i] : shards_.targets[i] + begin, size, crc);
-    }
-  }
-
-  void finish() const {
-    if (streamed_) plan_.coder().fence();
-  }
-
- private:
-  static constexpr size_t kHalfUnit = 256;
-
-  // `done` bytes of the chunk are coded already.
-  void code(size_t begin, size_t size, const Prefetch& prefetch, size_t done) {
-    if (size == 0) return;
-    if (!streamed_) {
-      run_range(plan_, shards_, begin, size, {Sink::kStore, prefetch, nullptr});
-      return;
-    }
-    uint8_t* copies[kCopiedTargetsMax];
-    for (size_t i = 0; i < target_count_; i += 1) copies[i] = copy_list_[i] + done;
-    run_range(plan_, shards_, begin, size, {Sink::kStream, prefetch, copies});
-  }
-
-  const CodingPlan& plan_;
-  const Shards shards_;
-  const size_t length_, source_count_, target_count_;
-  const Method method_;
-  const bool from_memory_, streamed_;
-  uint8_t* copy_list_[kCopiedTargetsMax];
-  // Not all at the same place of a page, where they would displace each other in the first cache.
-  alignas(kLine) uint8_t copies_[kCopiedTargetsMax][kStreamedChunk + 2 * kLine];
-};
-
-}  // namespace
-
-void multiply_checksums(const CodingPlan& plan, const Stripe& stripe, bool streaming, size_t block,
-                        Crc32c crc32c, uint32_t* results) {
-  const size_t shards = plan.sources().size() + plan.targets().size();
+void multiply_checksums(const CodingPlan& plan, const Stripe& stripe, size_t block, Crc32c crc32c,
+                        uint32_t* results) {
+  const size_t source_count = plan.sources().size();
+  const size_t shard_count = source_count + plan.targets().size();
   const size_t blocks = stripe.length / block + (stripe.length % block == 0 ? 0 : 1);
-  ChecksumPass pass(plan, stripe, streaming, block);
+  const Shards shards = locate(plan, stripe);
+  const Work work = {Sink::kStore, tuned_prefetch(plan, stripe.length)};
   uint32_t crcs[kShardsMax] = {};
   size_t at = 0;
   for (size_t b = 0; b < blocks; b += 1) {
     const size_t end = at + std::min(block, stripe.length - at);
     while (at < end) {
-      const size_t size = std::min(pass.chunk(), end - at);
-      pass.run(at, size, crc32c, crcs);
+      const size_t size = std::min(kChunkBytes, end - at);
+      run_range(plan, shards, at, size, work);
+      for (size_t i = 0; i < shard_count; i += 1) {
+        const uint8_t* shard =
+            i < source_count ? shards.sources[i] : shards.targets[i - source_count];
+        crcs[i] = crc32c(shard + at, size, crcs[i]);
+      }
       at += size;
     }
-    for (size_t i = 0; i < shards; i += 1) {
+    for (size_t i = 0; i < shard_count; i += 1) {
       results[i * blocks + b] = crcs[i];
       crcs[i] = 0;
     }
   }
-  pass.finish();
 }
 
 }  // namespace themis::kernel

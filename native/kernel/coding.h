@@ -78,12 +78,11 @@ struct Stripe {
   size_t length;  // of each shard
 };
 
-// targets = coefficients * sources. `streaming` says that the targets are not read soon. They are
-// then written past the caches, if that is faster on this host and the stride is a multiple of 64.
-void multiply(const CodingPlan& plan, const Stripe& stripe, bool streaming);
+// targets = coefficients * sources.
+void multiply(const CodingPlan& plan, const Stripe& stripe);
 
-// The same by a given method, in place of the one that tuning.h has.
-void multiply_by(const CodingPlan& plan, const Stripe& stripe, Method method);
+// The same with given prefetch distances, in place of those that tuning.h has.
+void multiply_by(const CodingPlan& plan, const Stripe& stripe, Prefetch prefetch);
 
 // The same over shards anywhere in memory, in the order of the plan's.
 void multiply_at(const CodingPlan& plan, const uint8_t* const* sources, uint8_t* const* targets,
@@ -94,7 +93,7 @@ size_t verify(const CodingPlan& plan, const Stripe& stripe);
 
 // multiply, and the CRC32C from seed 0 of every `block` bytes of every source and target. With n
 // blocks in a shard, results[j * n + b] is block b of shard j in the order sources, targets.
-void multiply_checksums(const CodingPlan& plan, const Stripe& stripe, bool streaming, size_t block,
-                        Crc32c crc32c, uint32_t* results);
+void multiply_checksums(const CodingPlan& plan, const Stripe& stripe, size_t block, Crc32c crc32c,
+                        uint32_t* results);
 
 }  // namespace themis::kernel

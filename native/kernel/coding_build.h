@@ -74,7 +74,4 @@ inline void expand_nibbles(const uint8_t* coefficients, size_t rows, uint8_t* ta
   }
 }
 
-// For coders that do not stream.
-inline void no_fence() {}
-
 }  // namespace themis::kernel

@@ -4,7 +4,7 @@
 //   Vector, kBytes                    a register, and its bytes
 //   lanes(rows)                       how many registers of each source a step takes; even
 //   kCachedLanes                      0, or the lanes of a second loop, which never prefetches
-//   zero, load, store, stream         stream: past the caches, to an aligned address
+//   zero, load, store
 //   Operand, prepare(Vector)          a source as multiplication takes it
 //   Coefficient, kCoefficientBytes, coefficient(tables)
 //   add(sum, coefficient, operand)    sum + product
@@ -50,30 +50,6 @@ class Step {
       THEMIS_UNROLL
       for (size_t lane = 0; lane < Lanes; lane += 1) {
         V::store(target + lane * V::kBytes, sums_[row][lane]);
-      }
-    }
-  }
-
-  // Streams whole lines only: a line that waits for its second half while the next step loads is
-  // written to memory in pieces, several times slower. A step of half a line waits in `held`.
-  THEMIS_CODER_INLINE void stream(uint8_t* const* targets, size_t at, uint8_t* held) const {
-    if (kBytes < kLine && at % kLine == 0) {
-      THEMIS_UNROLL
-      for (size_t i = 0; i < Rows * Lanes; i += 1) {
-        V::store(held + i * V::kBytes, sums_[i / Lanes][i % Lanes]);
-      }
-      return;
-    }
-    THEMIS_UNROLL
-    for (size_t row = 0; row < Rows; row += 1) {
-      uint8_t* target = targets[row] + at;
-      THEMIS_UNROLL
-      for (size_t lane = 0; lane < (kBytes < kLine ? Lanes : 0); lane += 1) {
-        V::stream(target - kBytes + lane * V::kBytes, load(held + row * kBytes, lane));
-      }
-      THEMIS_UNROLL
-      for (size_t lane = 0; lane < Lanes; lane += 1) {
-        V::stream(target + lane * V::kBytes, sums_[row][lane]);
       }
     }
   }
@@ -251,7 +227,6 @@ THEMIS_CODER_TARGET size_t run_steps(const CodingPass pass, size_t at, size_t en
   uint8_t* targets[Rows];
   THEMIS_UNROLL
   for (size_t row = 0; row < Rows; row += 1) targets[row] = pass.targets[row];
-  uint8_t held[Rows * kLine / 2] = {};
   for (; at < end; at += ThisStep::kBytes) {
     if (THEMIS_RARELY(pass.prefetch.second != 0) && at % kLine == 0) {
       for (size_t i = 0; i < pass.source_count; i += 1) {
@@ -263,11 +238,6 @@ THEMIS_CODER_TARGET size_t run_steps(const CodingPass pass, size_t at, size_t en
     }
     ThisStep step;
     step.compute(pass, at);
-    if (!Stores && pass.sink == Sink::kStream) {
-      step.stream(targets, at, held);
-      if (THEMIS_RARELY(pass.copies != nullptr)) step.store(pass.copies, at);
-      continue;
-    }
     THEMIS_UNROLL
     for (size_t row = 0; row < Rows; row += 1) {
       ThisStep::prefetch(targets[row] + at, pass.prefetch.first);

@@ -20,8 +20,8 @@ size_t run_on_copies(RunPass run, size_t rows, size_t step, const CodingPass& pa
     if (pass.initial != nullptr) std::memcpy(sums[row], pass.initial[row] + at, length);
     sum_list[row] = sums[row];
   }
-  run({source_list, pass.source_count, sum_list, sum_list, pass.tables, step, Sink::kStore, {0, 0},
-       nullptr});
+  run({source_list, pass.source_count, sum_list, sum_list, pass.tables, step, Sink::kStore,
+       {0, 0}});
   size_t lowest = kNoDifference;
   for (size_t row = 0; row < rows; row += 1) {
     if (pass.sink == Sink::kCompare) {
@@ -31,7 +31,6 @@ size_t run_on_copies(RunPass run, size_t rows, size_t step, const CodingPass& pa
       continue;
     }
     std::memcpy(pass.targets[row] + at, sums[row], length);
-    if (pass.copies != nullptr) std::memcpy(pass.copies[row] + at, sums[row], length);
   }
   return lowest;
 }

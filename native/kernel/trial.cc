@@ -25,8 +25,6 @@ constexpr size_t kShardBytes = 64 * 1024;
 // A rival's time counts this many times.
 constexpr double kMargin = 1.02;
 constexpr double kCoderMargin = 1.05;
-// Stored lines are written back after the sample has ended, streamed ones within it.
-constexpr double kWritebackMargin = 1.1;
 
 struct Shape {
   size_t sources, targets;
@@ -63,7 +61,7 @@ void evict([[maybe_unused]] uint8_t* bytes, [[maybe_unused]] size_t length) {
 
 struct Candidate {
   const CodingPlan* plan;
-  Method method;
+  Prefetch prefetch;
   double margin;
 };
 
@@ -84,37 +82,32 @@ class Trial {
     if (plans.size() < 2) return best_coder();
     std::vector<Candidate> candidates;
     for (const CodingPlan& plan : plans) {
-      const Method method = method_for(plan.coder(), Load::kLarge, kWide.sources);
-      candidates.push_back({&plan, method, candidates.empty() ? 1 : kCoderMargin});
+      const Prefetch prefetch = prefetch_for(plan.coder(), Load::kLarge, kWide.sources);
+      candidates.push_back({&plan, prefetch, candidates.empty() ? 1 : kCoderMargin});
     }
     return winner(candidates, Load::kCached).plan->coder();
   }
 
-  void choose_method(const CodingPlan& plan, Load load) {
+  void choose_prefetch(const CodingPlan& plan, Load load) {
     const size_t sources = plan.sources().size();
-    const Method present = method_for(plan.coder(), load, sources);
+    const Prefetch present = prefetch_for(plan.coder(), load, sources);
     std::vector<Candidate> candidates;
     for (const Prefetch& prefetch : kPrefetches) {
-      const bool is_present =
-          prefetch.first == present.prefetch.first && prefetch.second == present.prefetch.second;
-      candidates.push_back({&plan, {prefetch, load == Load::kStreamed}, is_present ? 1 : kMargin});
+      const bool is_present = prefetch.first == present.first && prefetch.second == present.second;
+      candidates.push_back({&plan, prefetch, is_present ? 1 : kMargin});
     }
-    if (load == Load::kStreamed) {
-      const Method stored = method_for(plan.coder(), Load::kLarge, sources);
-      candidates.push_back({&plan, stored, kWritebackMargin});
-    }
-    set_method(plan.coder(), load, sources, winner(candidates, load).method);
+    set_prefetch(plan.coder(), load, sources, winner(candidates, load).prefetch);
   }
 
  private:
   double time(const Candidate& candidate, Load load) {
     if (load == Load::kCached) {
-      multiply_by(*candidate.plan, stripe_, candidate.method);
+      multiply_by(*candidate.plan, stripe_, candidate.prefetch);
     } else {
       evict(stripe_.base, (candidate.plan->highest_shard() + 1) * kShardBytes);
     }
     const auto start = std::chrono::steady_clock::now();
-    multiply_by(*candidate.plan, stripe_, candidate.method);
+    multiply_by(*candidate.plan, stripe_, candidate.prefetch);
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
   }
 
@@ -153,13 +146,11 @@ void run_trial(const Coder* coder) {
     coder = &trial.choose_coder();
     set_fastest_coder(*coder);
   }
-  // It neither prefetches nor streams.
+  // It does not prefetch.
   if (coder == &kCoderScalar) return;
   for (const Shape shape : {kNarrow, kWide}) {
     const CodingPlan plan(*coder, matrix_for(shape));
-    for (const Load load : {Load::kCached, Load::kLarge, Load::kStreamed}) {
-      trial.choose_method(plan, load);
-    }
+    for (const Load load : {Load::kCached, Load::kLarge}) trial.choose_prefetch(plan, load);
   }
 }
 

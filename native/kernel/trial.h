@@ -14,8 +14,8 @@ inline constexpr size_t kBytesBeforeTrial = 64 * 1024 * 1024;
 // in a process: when they reach kBytesBeforeTrial.
 bool is_trial_due(const Coder* coder, size_t bytes);
 
-// Chooses the methods of `coder`, which this CPU must run. With null it first chooses the fastest
-// among the coders that pass their self-test.
+// Chooses the prefetch distances of `coder`, which this CPU must run. With null it first chooses
+// the fastest among the coders that pass their self-test.
 void run_trial(const Coder* coder);
 
 }  // namespace themis::kernel

@@ -126,8 +126,7 @@ const kernel::CodingPlan& encoding() {
 }
 
 void multiply(const kernel::CodingPlan& plan, std::string& rows, size_t length) {
-  kernel::multiply(plan, {reinterpret_cast<uint8_t*>(rows.data()), rows.size() / kRows, length},
-                   false);
+  kernel::multiply(plan, {reinterpret_cast<uint8_t*>(rows.data()), rows.size() / kRows, length});
 }
 
 // A table and the checksums of its pages. A damaged checksum counts as damage of its page.

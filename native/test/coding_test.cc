@@ -127,14 +127,14 @@ void naive_multiply(const Matrix& matrix, const Stripe& stripe) {
 
 size_t whole_lines(size_t length) { return (length + 63) / 64 * 64; }
 
-void checksums(const CodingPlan& plan, const Stripe& stripe, bool streaming, const char* name) {
+void checksums(const CodingPlan& plan, const Stripe& stripe, const char* name) {
   size_t block = 1 + random_source.next() % (2 * stripe.length + 64);
   if ((random_source.next() & 1) != 0) block = whole_lines(block);
   const size_t blocks = (stripe.length + block - 1) / block;
   std::vector<uint8_t> shards = plan.sources();
   shards.insert(shards.end(), plan.targets().begin(), plan.targets().end());
   std::vector<uint32_t> results(shards.size() * blocks + 1, 0xAAAAAAAAu);
-  multiply_checksums(plan, stripe, streaming, block, crc32c_scalar, results.data());
+  multiply_checksums(plan, stripe, block, crc32c_scalar, results.data());
   for (size_t j = 0; j < shards.size(); j += 1) {
     const uint8_t* bytes = stripe.base + shards[j] * stripe.stride;
     for (size_t b = 0; b < blocks; b += 1) {
@@ -169,16 +169,14 @@ void flipped_bits(const CodingPlan& plan, const Stripe& stripe, const char* name
   one ^= bit;
 }
 
-// Any methods that a trial could choose.
-void choose_methods(const CodingPlan& plan) {
-  for (const Load load : {Load::kCached, Load::kLarge, Load::kStreamed}) {
+// Any distances that a trial could choose.
+void choose_prefetches(const CodingPlan& plan) {
+  for (const Load load : {Load::kCached, Load::kLarge}) {
     const Prefetch prefetch = kPrefetches[random_source.next() % std::size(kPrefetches)];
-    const bool streams = load == Load::kStreamed && random_source.next() % 4 != 0;
-    set_method(plan.coder(), load, plan.sources().size(), {prefetch, streams});
-    const Method method = method_for(plan.coder(), load, plan.sources().size());
-    check(method.prefetch.first == prefetch.first && method.prefetch.second == prefetch.second &&
-              method.streams == streams,
-          plan.coder().name, "stored method");
+    set_prefetch(plan.coder(), load, plan.sources().size(), prefetch);
+    const Prefetch stored = prefetch_for(plan.coder(), load, plan.sources().size());
+    check(stored.first == prefetch.first && stored.second == prefetch.second, plan.coder().name,
+          "stored prefetch");
   }
 }
 
@@ -204,20 +202,16 @@ void everything(const Subject& subject, const Guarded& area, size_t offset, size
 
   for (const auto& plan : subject.plans) {
     const char* name = plan->coder().name;
-    choose_methods(*plan);
-    for (const bool streaming : {false, true}) {
-      restore();
-      multiply(*plan, stripe, streaming);
-      check(is(product), name, streaming ? "streamed" : "multiply", length, offset, stride);
-    }
+    choose_prefetches(*plan);
+    restore();
+    multiply(*plan, stripe);
+    check(is(product), name, "multiply", length, offset, stride);
     check(verify(*plan, stripe) == kNoDifference, name, "verify", length, offset, stride);
     if (length > 0) flipped_bits(*plan, stripe, name);
     check(is(product), name, "verify wrote", length, offset, stride);
-    for (const bool streaming : {false, true}) {
-      restore();
-      checksums(*plan, stripe, streaming, name);
-      check(is(product), name, "multiply_checksums", length, offset, stride);
-    }
+    restore();
+    checksums(*plan, stripe, name);
+    check(is(product), name, "multiply_checksums", length, offset, stride);
   }
 }
 
@@ -232,7 +226,7 @@ void small_lengths(const Guarded& area) {
   for (size_t offset = 0; offset < 64; offset += kOffsetStep) {
     for (size_t length = 0; length <= 600; length += 1) {
       const Subject& subject = subjects[(offset * 7 + length) % subjects.size()];
-      // Shards side by side, with gaps, and aligned alike (which alone can be streamed).
+      // Shards side by side, with gaps, and aligned alike.
       const size_t strides[] = {length, length + 1 + offset, whole_lines(length),
                                 whole_lines(length) + 64};
       everything(subject, area, offset, length, strides[(offset + length / 3) & 3],
@@ -311,7 +305,7 @@ void self_test(const Coder& coder) {
     Coder copy = coder;
     copy.*list = faulty;
     for (faulty_rows = list == &Coder::passes ? 1 : 2; faulty_rows <= 4; faulty_rows += 1) {
-      for (const Sink sink : {Sink::kStore, Sink::kStream, Sink::kCompare}) {
+      for (const Sink sink : {Sink::kStore, Sink::kCompare}) {
         faulty_sink = sink;
         check(!passes_self_test(copy), coder.name, "a fault passes the self-test", faulty_rows,
               static_cast<size_t>(sink));

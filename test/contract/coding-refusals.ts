@@ -33,7 +33,6 @@ const refusedStripes: readonly (readonly [string, readonly unknown[]])[] = [
 
 /** Calls with a right stripe and something else wrong. */
 const refusedCalls: readonly (readonly [string, (coder: Coder, slab: Slab) => unknown])[] = [
-  ['stores', (coder, slab) => Reflect.apply(coder.encode, coder, [slab, 0, 100, 100, 'fast'])],
   ['block 0', (c, slab) => c.encodeWithChecksums(slab, 0, 100, 100, 0, new Uint32Array(99))],
   ['block 1.5', (c, slab) => c.encodeWithChecksums(slab, 0, 100, 100, 1.5, new Uint32Array(99))],
   ['results', (c, slab) => c.encodeWithChecksums(slab, 0, 100, 100, 50, new Uint32Array(11))],

@@ -90,13 +90,12 @@ function testEncode(test: Register, kernel: CodingKernel): void {
     const step = name === naiveCoding.name ? 29 : 1;
     for (let length = 0; length <= 600; length += step) {
       for (let shift = 0; shift < 64; shift += step) {
-        const stores = (length + shift) % 2 === 0 ? 'cached' : 'streaming';
-        coder.encode(slab, offset + shift, stride, length, stores);
+        coder.encode(slab, offset + shift, stride, length);
         for (const start of parity) {
           const from = start + shift;
           wanted.set(expected.subarray(from, from + length), from);
         }
-        same(slab.bytes, wanted, `${length} bytes, shifted ${shift}, ${stores}`);
+        same(slab.bytes, wanted, `${length} bytes, shifted ${shift}`);
         for (const start of parity) {
           wanted.fill(guard, start, start + 663);
           slab.bytes.fill(guard, start, start + 663);
@@ -105,17 +104,15 @@ function testEncode(test: Register, kernel: CodingKernel): void {
     }
   });
 
-  test(`${name}: equals the oracle in every shape, with both kinds of stores`, () => {
+  test(`${name}: equals the oracle in every shape`, () => {
     for (const [data, parity] of shapes) {
       for (const length of [77, 130]) {
         const shape = { data, parity, length };
         const { slab, coder, offset, stride, expected } = sampleStripe(kernel, shape);
         const what = `${data}+${parity}, ${length} bytes`;
-        for (const stores of ['cached', 'streaming'] as const) {
-          coder.encode(slab, offset, stride, length, stores);
-          same(slab.bytes, expected, `${what} ${stores}`);
-          slab.bytes.fill(guard, offset + data * stride, offset + coder.shards * stride);
-        }
+        coder.encode(slab, offset, stride, length);
+        same(slab.bytes, expected, `${what}`);
+        slab.bytes.fill(guard, offset + data * stride, offset + coder.shards * stride);
       }
     }
   });
@@ -130,7 +127,7 @@ function testEncode(test: Register, kernel: CodingKernel): void {
       ] as const) {
         const shape = { data, parity, length, stride: length + 64 };
         const { slab, coder, offset, stride, expected } = sampleStripe(kernel, shape);
-        coder.encode(slab, offset, stride, length, 'streaming');
+        coder.encode(slab, offset, stride, length);
         same(slab.bytes, expected, `${data}+${parity}, ${length} bytes`);
         assert.is(coder.verify(slab, offset, stride, length), -1);
       }
@@ -149,19 +146,17 @@ function testEncode(test: Register, kernel: CodingKernel): void {
       const sample = sampleStripe(kernel, { data, parity, length, stride: length + 5 });
       const { slab, coder, offset, stride, expected } = sample;
       const blocks = Math.ceil(length / block);
-      for (const stores of ['cached', 'streaming'] as const) {
-        slab.bytes.fill(guard, offset + data * stride, offset + coder.shards * stride);
-        const results = new Uint32Array(coder.shards * blocks + 1).fill(0xaaaaaaaa);
-        coder.encodeWithChecksums(slab, offset, stride, length, block, results, stores);
-        same(slab.bytes, expected, `${data}+${parity} ${stores}`);
-        for (let i = 0; i < coder.shards * blocks; i++) {
-          const from = (i % blocks) * block;
-          const start = offset + Math.floor(i / blocks) * stride + from;
-          const crc = naiveKernel.crc32c(slab.bytes, start, Math.min(block, length - from), 0);
-          assert.is(results[i], crc, `${data}+${parity}: block ${i}`);
-        }
-        assert.is(results.at(-1), 0xaaaaaaaa);
+      slab.bytes.fill(guard, offset + data * stride, offset + coder.shards * stride);
+      const results = new Uint32Array(coder.shards * blocks + 1).fill(0xaaaaaaaa);
+      coder.encodeWithChecksums(slab, offset, stride, length, block, results);
+      same(slab.bytes, expected, `${data}+${parity}`);
+      for (let i = 0; i < coder.shards * blocks; i++) {
+        const from = (i % blocks) * block;
+        const start = offset + Math.floor(i / blocks) * stride + from;
+        const crc = naiveKernel.crc32c(slab.bytes, start, Math.min(block, length - from), 0);
+        assert.is(results[i], crc, `${data}+${parity}: block ${i}`);
       }
+      assert.is(results.at(-1), 0xaaaaaaaa);
     }
   });
 }
@@ -218,7 +213,7 @@ function testReconstruct(test: Register, kernel: CodingKernel): void {
       if (shard !== 4) wanted.fill(guard, start, start + length);
     }
     const present = maskOf([0, 2, 3, 5, 6, 8]);
-    coder.reconstruct(slab, offset, stride, length, present, maskOf([4]), 'streaming');
+    coder.reconstruct(slab, offset, stride, length, present, maskOf([4]));
     same(slab.bytes, wanted, 'shard 4 alone');
     coder.reconstruct(slab, offset, stride, length, present, 0n);
     same(slab.bytes, wanted, 'nothing');

@@ -50,8 +50,8 @@ export async function assertProducts(kernel: CodingKernel): Promise<void> {
       theirs.bytes.set(content);
       const [prepared, oracle] = [kernel.prepare(product), naiveCoding.prepare(product)];
       assert.is(prepared.verify(mine, 3, 50, length), oracle.verify(theirs, 3, 50, length));
-      prepared.multiply(mine, 3, 50, length, false);
-      oracle.multiply(theirs, 3, 50, length, false);
+      prepared.multiply(mine, 3, 50, length);
+      oracle.multiply(theirs, 3, 50, length);
       assert.equal(mine.bytes, theirs.bytes);
       mine.close();
       theirs.close();

@@ -16,23 +16,9 @@
 #include <simde/x86/avx512/xor.h>
 #include <simde/x86/gfni.h>
 
-#include <cstdint>
-#include <cstdlib>
 #include <cstring>
 
-// SIMDe 0.7.4 lacks the 512-bit ones. Like the instructions, these end the process at a misaligned
-// address.
-template <typename Vector>
-void emulated_stream(Vector* address, const Vector& value) {
-  if (reinterpret_cast<uintptr_t>(address) % sizeof value != 0) std::abort();
-  std::memcpy(address, &value, sizeof value);
-}
-#undef _mm256_stream_si256
-#undef _mm512_stream_si512
-#define _mm256_stream_si256 emulated_stream
-#define _mm512_stream_si512 emulated_stream
-
-// SIMDe lacks this too. The coders ask only whether the mask is zero.
+// SIMDe lacks this. The coders ask only whether the mask is zero.
 #undef _mm512_cmpneq_epi64_mask
 #define _mm512_cmpneq_epi64_mask(a, b) std::memcmp(&(a), &(b), 64)
 

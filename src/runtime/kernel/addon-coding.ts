@@ -14,12 +14,11 @@ function prepare(
   const multiplyChecksums = guarded(coder.multiplyChecksums);
   const verify = guarded(coder.verify);
   return {
-    multiply(slab, offset, stride, length, streaming) {
-      multiply(plan, numberOf(slab), offset, stride, length, streaming ? 1 : 0);
+    multiply(slab, offset, stride, length) {
+      multiply(plan, numberOf(slab), offset, stride, length);
     },
-    multiplyChecksums(slab, offset, stride, length, streaming, block, results) {
-      const stores = streaming ? 1 : 0;
-      multiplyChecksums(plan, numberOf(slab), offset, stride, length, stores, block, results);
+    multiplyChecksums(slab, offset, stride, length, block, results) {
+      multiplyChecksums(plan, numberOf(slab), offset, stride, length, block, results);
     },
     verify: (slab, offset, stride, length) => verify(plan, numberOf(slab), offset, stride, length),
     close: () => coder.planClose(plan),

@@ -37,7 +37,7 @@ export function blockProduct(
 
   return {
     multiply,
-    multiplyChecksums(slab, offset, stride, length, _streaming, block, results) {
+    multiplyChecksums(slab, offset, stride, length, block, results) {
       multiply(slab, offset, stride, length);
       let next = 0;
       for (const shard of [...sources, ...targets]) {

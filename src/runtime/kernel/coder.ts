@@ -30,12 +30,6 @@ export interface CoderShape {
   readonly parity: number;
 }
 
-/**
- * How results are written. `cached`: ordinary stores. `streaming`: non-temporal stores, faster when
- * the stripe exceeds the caches and the result is not read soon. The bytes are the same.
- */
-export type Stores = 'cached' | 'streaming';
-
 interface Recent {
   readonly present: bigint;
   readonly wanted: bigint;
@@ -78,15 +72,9 @@ export class Coder {
   }
 
   /** Writes the parity shards. */
-  encode(
-    slab: Slab,
-    offset: number,
-    stride: number,
-    length: number,
-    stores: Stores = 'cached',
-  ): void {
-    this.#check(slab, offset, stride, length, stores);
-    this.#encoding.multiply(slab, offset, stride, length, stores === 'streaming');
+  encode(slab: Slab, offset: number, stride: number, length: number): void {
+    this.#check(slab, offset, stride, length);
+    this.#encoding.multiply(slab, offset, stride, length);
   }
 
   /**
@@ -101,12 +89,10 @@ export class Coder {
     length: number,
     block: number,
     results: Uint32Array,
-    stores: Stores = 'cached',
   ): void {
-    this.#check(slab, offset, stride, length, stores);
+    this.#check(slab, offset, stride, length);
     checkBlocks(length, this.shards, block, results);
-    const streaming = stores === 'streaming';
-    this.#encoding.multiplyChecksums(slab, offset, stride, length, streaming, block, results);
+    this.#encoding.multiplyChecksums(slab, offset, stride, length, block, results);
   }
 
   /**
@@ -115,7 +101,7 @@ export class Coder {
    * cannot show which of them is wrong.
    */
   verify(slab: Slab, offset: number, stride: number, length: number): number {
-    this.#check(slab, offset, stride, length, 'cached');
+    this.#check(slab, offset, stride, length);
     return this.#encoding.verify(slab, offset, stride, length);
   }
 
@@ -132,11 +118,10 @@ export class Coder {
     length: number,
     present: bigint,
     wanted: bigint,
-    stores: Stores = 'cached',
   ): void {
-    this.#check(slab, offset, stride, length, stores);
+    this.#check(slab, offset, stride, length);
     const plan = this.#planFor(present, wanted);
-    plan?.multiply(slab, offset, stride, length, stores === 'streaming');
+    plan?.multiply(slab, offset, stride, length);
   }
 
   /** Frees the prepared plans. Later calls fail with THEMIS_CLOSED. Idempotent. */
@@ -160,10 +145,9 @@ export class Coder {
     return plan;
   }
 
-  #check(slab: Slab, offset: number, stride: number, length: number, stores: Stores): void {
+  #check(slab: Slab, offset: number, stride: number, length: number): void {
     if (this.#closed) throw new ThemisError('THEMIS_CLOSED', 'The coder was closed. Make another.');
     checkStripe(slab, offset, stride, length, this.shards);
-    checkStores(stores);
   }
 }
 
@@ -209,12 +193,6 @@ function checkStripe(
     `${shards} shards of ${length} bytes every ${stride} from ${offset} on leave the ` +
       `${slab.byteLength} bytes of the slab.`,
   );
-}
-
-function checkStores(stores: string): void {
-  if (stores !== 'cached' && stores !== 'streaming') {
-    refuse(`stores ${String(stores)} is neither cached nor streaming.`);
-  }
 }
 
 function checkBlocks(length: number, shards: number, block: number, results: Uint32Array): void {

@@ -19,8 +19,8 @@ export interface ShardProduct {
  * offset + i x stride on, in bytes; nothing else is touched.
  */
 export interface PreparedProduct {
-  /** Writes the targets. `streaming`: past the caches, for targets that are not read soon. */
-  multiply(slab: Slab, offset: number, stride: number, length: number, streaming: boolean): void;
+  /** Writes the targets. */
+  multiply(slab: Slab, offset: number, stride: number, length: number): void;
   /**
    * As multiply; and results[j x blocks + b] receives the CRC32C of block b (`block` bytes, the
    * last one what remains) of the j-th shard: the sources in their order, then the targets.
@@ -30,7 +30,6 @@ export interface PreparedProduct {
     offset: number,
     stride: number,
     length: number,
-    streaming: boolean,
     block: number,
     results: Uint32Array,
   ): void;

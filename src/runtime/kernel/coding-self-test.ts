@@ -73,7 +73,7 @@ function recovers(stripe: Stripe, first: number): boolean {
     wanted |= 1n << BigInt(shard);
   }
   const present = ((1n << BigInt(coder.shards)) - 1n) ^ wanted;
-  coder.reconstruct(slab, offset, length, length, present, wanted, 'streaming');
+  coder.reconstruct(slab, offset, length, length, present, wanted);
   return lost.every((shard) => isRight(stripe, shard));
 }
 
@@ -107,7 +107,7 @@ function failureOf(kernel: CodingKernel, slab: Slab, entry: Known): string | nul
       if (portableKernel.crc32c(shard, 0, length, 0) !== crc) return `parity ${i} is wrong`;
     }
     stripeBytes.fill(0xa5, data * length);
-    coder.encodeWithChecksums(slab, offset, length, length, 100, results, 'streaming');
+    coder.encodeWithChecksums(slab, offset, length, length, 100, results);
     if (Buffer.compare(stripeBytes, expected) !== 0) return 'parity with checksums is wrong';
     for (const [i, crc] of results.entries()) {
       const start = (i % blocks) * 100;

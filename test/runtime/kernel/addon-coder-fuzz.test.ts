@@ -90,9 +90,9 @@ interface Operation {
 }
 
 const operations: readonly Operation[] = [
-  { name: 'multiply', arity: 6 },
+  { name: 'multiply', arity: 5 },
   { name: 'verify', arity: 5 },
-  { name: 'multiplyChecksums', arity: 8 },
+  { name: 'multiplyChecksums', arity: 7 },
 ];
 
 const callOf = fc.record({
@@ -103,7 +103,6 @@ const callOf = fc.record({
   offset: mostly(fc.integer({ min: 0, max: 200 })),
   stride: mostly(fc.integer({ min: 0, max: 3 }).map((lines) => lines * 64)),
   length: mostly(fc.integer({ min: 0, max: 140 })),
-  streaming: mostly(fc.constantFrom(0, 1)),
   block: mostly(fc.integer({ min: 1, max: 100 })),
   results: mostly(fc.constant('results')),
   missing: fc.oneof(
@@ -124,8 +123,7 @@ function isAcceptable(call: Call): boolean {
   }
   const highest = Math.max(...matrix.sources, ...matrix.targets);
   if (offset + highest * stride + length > slabBytes) return false;
-  if (operation.arity >= 6 && call.streaming !== 0 && call.streaming !== 1) return false;
-  if (operation.arity < 8) return true;
+  if (operation.name !== 'multiplyChecksums') return true;
   const shards = matrix.sources.length + matrix.targets.length;
   if (!isInteger(block) || block === 0 || call.results !== 'results') {
     // An empty Uint32Array is enough for the checksums of no bytes.
@@ -181,7 +179,7 @@ function checkCall(coder: AddonCoder, call: Call, memory: Uint8Array, slab: numb
   try {
     const pick = (value: unknown): unknown =>
       value === 'plan' ? plan : value === 'slab' ? slab : value === 'results' ? results : value;
-    const all = [call.plan, call.slab, call.offset, call.stride, call.length, call.streaming];
+    const all = [call.plan, call.slab, call.offset, call.stride, call.length];
     const args = [...all, call.block, call.results].slice(0, operation.arity - call.missing);
     const expected = memory.slice();
     const inside = expected.subarray(margin, margin + slabBytes);
@@ -193,11 +191,11 @@ function checkCall(coder: AddonCoder, call: Call, memory: Uint8Array, slab: numb
       const stripe = [Number(call.offset), Number(call.stride), Number(call.length)] as const;
       const product = inside.slice();
       const naive = naiveCoding.prepare(matrix);
-      naive.multiply({ bytes: product } as Slab, ...stripe, false);
+      naive.multiply({ bytes: product } as Slab, ...stripe);
       expectedOutcome = [undefined];
       if (operation.name === 'verify') expectedOutcome = [firstDifference(call, inside, product)];
       else inside.set(product);
-      if (operation.arity === 8) naiveChecksums(call, inside, expectedResults);
+      if (operation.name === 'multiplyChecksums') naiveChecksums(call, inside, expectedResults);
     }
     const outcome = outcomeOf(coder, operation.name, args.map(pick));
     if (guessed) return;

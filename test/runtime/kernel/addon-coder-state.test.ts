@@ -38,17 +38,17 @@ testAddon('what was closed is refused, also when its place is taken again', () =
     const bytes = new Uint8Array(new SharedArrayBuffer(256));
     const slab = addon.slabOpen(bytes);
     const plan = coder.planOpen(...one);
-    coder.multiply(plan, slab, 0, 128, 128, 0);
+    coder.multiply(plan, slab, 0, 128, 128);
     addon.slabClose(slab);
-    refused(() => coder.multiply(plan, slab, 0, 128, 128, 0), 'the slab is not open');
+    refused(() => coder.multiply(plan, slab, 0, 128, 128), 'the slab is not open');
     refused(() => addon.slabClose(slab), 'the slab is not open');
     const next = addon.slabOpen(bytes);
     assert.is.not(next, slab);
-    refused(() => coder.multiply(plan, slab, 0, 128, 128, 0), 'the slab is not open');
+    refused(() => coder.multiply(plan, slab, 0, 128, 128), 'the slab is not open');
     coder.planClose(plan);
     const nextPlan = coder.planOpen(...one);
     assert.is.not(nextPlan, plan);
-    refused(() => coder.multiply(plan, next, 0, 128, 128, 0), 'the plan is not open');
+    refused(() => coder.multiply(plan, next, 0, 128, 128), 'the plan is not open');
     refused(() => coder.planClose(plan), 'the plan is not open');
     coder.planClose(nextPlan);
     addon.slabClose(next);
@@ -97,9 +97,9 @@ testAddon('an ArrayBuffer that was moved to another owner is refused, not read',
     const bytes = new Uint8Array(256).fill(7);
     const slab = addon.slabOpen(bytes);
     const plan = coder.planOpen(...one);
-    coder.multiply(plan, slab, 0, 128, 128, 0);
+    coder.multiply(plan, slab, 0, 128, 128);
     const moved = structuredClone(bytes.buffer, { transfer: [bytes.buffer] });
-    refused(() => coder.multiply(plan, slab, 0, 128, 128, 0), 'leaves the slab');
+    refused(() => coder.multiply(plan, slab, 0, 128, 128), 'leaves the slab');
     assert.equal(new Uint8Array(moved), new Uint8Array(256).fill(7));
     coder.planClose(plan);
     addon.slabClose(slab);
@@ -114,9 +114,9 @@ testAddon('a slab keeps its memory alive, and a WebAssembly.Memory may grow mean
     memory.grow(40);
     const bytes = new Uint8Array(memory.buffer);
     bytes.fill(0x80, 0, 128);
-    coder.multiply(plan, slab, 0, 128, 128, 1);
+    coder.multiply(plan, slab, 0, 128, 128);
     assert.equal(bytes.slice(128, 256), new Uint8Array(128).fill(0x1d));
-    refused(() => coder.multiply(plan, slab, 65_536, 128, 128, 1), 'leaves the slab');
+    refused(() => coder.multiply(plan, slab, 65_536, 128, 128), 'leaves the slab');
     coder.planClose(plan);
     addon.slabClose(slab);
   });
@@ -133,7 +133,7 @@ const text = `
   addon.slabOpen(new Uint8Array(64));
   for (let round = 1; round <= workerData.rounds; round++) {
     bytes.fill(round, 0, workerData.length);
-    coder.multiply(plan, slab, 0, workerData.length, workerData.length, 1);
+    coder.multiply(plan, slab, 0, workerData.length, workerData.length);
     Atomics.store(flag, 0, round);
     Atomics.notify(flag, 0);
     while (Atomics.load(flag, 1) !== round) Atomics.wait(flag, 1, round - 1);
@@ -142,7 +142,7 @@ const text = `
 `;
 
 testAddon(
-  'streamed bytes are there when another thread is told so; eight threads at once',
+  'coded bytes are there when another thread is told so; eight threads at once',
   async () => {
     const { addonFile } = await import('./addon-file.js');
     const length = 8_192;

@@ -44,12 +44,12 @@ test('a slab is registered on first use, once for all coders, until it is closed
   const slab = Slab.allocate(100);
   const { bytes } = slab;
   calls.splice(0);
-  a?.encode(slab, 1, 20, 10, 'streaming');
+  a?.encode(slab, 1, 20, 10);
   assert.is(b?.verify(slab, 2, 30, 20), 3);
   slab.close();
   assert.equal(calls, [
     ['slabOpen', bytes],
-    ['multiply', 7, 5, 1, 20, 10, 1],
+    ['multiply', 7, 5, 1, 20, 10],
     ['verify', 8, 5, 2, 30, 20],
     ['slabClose', 5],
   ]);
@@ -73,8 +73,8 @@ test('every kind of call goes to the function of its name', () => {
       ...['planClose', 'planClose'],
     ],
   );
-  assert.equal(calls[2], ['multiplyChecksums', 7, 5, 0, 10, 10, 0, 5, results]);
-  assert.equal(calls[4], ['multiply', 7, 5, 0, 10, 10, 0]);
+  assert.equal(calls[2], ['multiplyChecksums', 7, 5, 0, 10, 10, 5, results]);
+  assert.equal(calls[4], ['multiply', 7, 5, 0, 10, 10]);
 });
 
 test('a refusal of the addon is a ThemisError, any other error goes on as it is', () => {

@@ -21,7 +21,7 @@ const program = `
     for (let i = 0; i < count; i++) {
       calls += 1;
       bytes.fill(0, 2 * shard);
-      coder.multiply(plan, slab, 0, shard, shard, calls % 2);
+      coder.multiply(plan, slab, 0, shard, shard);
       first ??= bytes.slice(2 * shard);
       if (Buffer.compare(first, bytes.subarray(2 * shard)) !== 0) events.push('changed ' + calls);
     }

@@ -27,7 +27,7 @@ if (task.kind === 'fill') {
   const coder = new Coder({ data: 4, parity: 2 }, kernel);
   for (let round = 0; round < task.rounds; round++) {
     for (let at = task.first * 6_000; at + 6_000 <= slab.byteLength; at += task.step * 6_000) {
-      coder.encode(slab, at, 1_000, 1_000, round % 2 === 0 ? 'cached' : 'streaming');
+      coder.encode(slab, at, 1_000, 1_000);
     }
   }
 }

@@ -2,19 +2,21 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PreparedProduct } from '../../../src/runtime/kernel/coding-kernel.js';
+import type { PreparedProduct, ShardProduct } from '../../../src/runtime/kernel/coding-kernel.js';
 import { codingSelfTest } from '../../../src/runtime/kernel/coding-self-test.js';
 import type { CodingKernel } from '../../../src/runtime/kernel/index.js';
 import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
 import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 
 /** A kernel that is right except where `spoil` says otherwise. */
-function spoiled(spoil: (right: PreparedProduct) => Partial<PreparedProduct>): CodingKernel {
+function spoiled(
+  spoil: (right: PreparedProduct, product: ShardProduct) => Partial<PreparedProduct>,
+): CodingKernel {
   return {
     name: 'spoiled',
     prepare(product) {
       const right = portableCoding.prepare(product);
-      return { ...right, ...spoil(right) };
+      return { ...right, ...spoil(right, product) };
     },
   };
 }
@@ -23,19 +25,19 @@ const wrongs: readonly (readonly [string, CodingKernel])[] = [
   ['3+2: parity 0 is wrong', spoiled(() => ({ multiply() {} }))],
   [
     'lost data comes back wrong',
-    spoiled((right) => ({
-      multiply(slab, offset, stride, length, streaming) {
-        right.multiply(slab, offset, stride, length, streaming);
+    spoiled((right, { targets }) => ({
+      multiply(slab, offset, stride, length) {
+        right.multiply(slab, offset, stride, length);
         const at = offset + length - 1;
-        if (streaming) slab.bytes[at] = (slab.bytes[at] as number) ^ 1;
+        if (targets.includes(0)) slab.bytes[at] = (slab.bytes[at] as number) ^ 1;
       },
     })),
   ],
   [
     '17+3: parity 0 is wrong',
     spoiled((right) => ({
-      multiply(slab, offset, stride, length, streaming) {
-        right.multiply(slab, offset, stride, Math.min(length, 1_047), streaming);
+      multiply(slab, offset, stride, length) {
+        right.multiply(slab, offset, stride, Math.min(length, 1_047));
       },
     })),
   ],
@@ -43,8 +45,8 @@ const wrongs: readonly (readonly [string, CodingKernel])[] = [
   [
     'checksum 4 is wrong',
     spoiled((right) => ({
-      multiplyChecksums(slab, offset, stride, length, streaming, block, results) {
-        right.multiplyChecksums(slab, offset, stride, length, streaming, block, results);
+      multiplyChecksums(slab, offset, stride, length, block, results) {
+        right.multiplyChecksums(slab, offset, stride, length, block, results);
         results[4] = 0;
       },
     })),

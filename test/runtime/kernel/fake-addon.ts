@@ -53,8 +53,8 @@ const arithmetic = `
       each(...call, (bytes, at, sum, i) => { if (found < 0 && bytes[at] !== sum) found = i; });
       return found;
     },
-    multiplyChecksums(plan, slab, offset, stride, length, streaming, block, results) {
-      coder.multiply(plan, slab, offset, stride, length, streaming);
+    multiplyChecksums(plan, slab, offset, stride, length, block, results) {
+      coder.multiply(plan, slab, offset, stride, length);
       let next = 0;
       for (const shard of [...plans[plan].sources, ...plans[plan].targets]) {
         for (let at = 0; at < length; at += block) {

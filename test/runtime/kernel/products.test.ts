@@ -23,7 +23,7 @@ test('in WebAssembly, a product in one slab leaves what another slab holds', () 
   const prepared = kernel.prepare(product);
   const slabs = [Slab.allocate(128), Slab.allocate(70_000)];
   for (const [i, slab] of slabs.entries()) slab.bytes.fill(i + 1, 0, 64);
-  for (const slab of [...slabs, ...slabs]) prepared.multiply(slab, 0, 64, 64, false);
+  for (const slab of [...slabs, ...slabs]) prepared.multiply(slab, 0, 64, 64);
   assert.ok(slabs[0]?.bytes.subarray(64, 128).every((byte) => byte === 3));
   assert.ok(slabs[1]?.bytes.subarray(64, 128).every((byte) => byte === 6));
 });
