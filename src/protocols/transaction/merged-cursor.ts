@@ -112,15 +112,20 @@ async function fill(sources: readonly Source[], count: number): Promise<void> {
   const most = Math.min(count, fetchMax);
   const first = likelyShare(count, sources.length);
   // Concurrently, because shards may be remote.
-  await Promise.all(
-    sources.filter(isEmpty).map(async (source) => {
-      const wanted = Math.min(most, Math.max(source.next, first));
-      source.next = 2 * wanted;
-      source.buffer = await source.cursor.nextv(wanted);
-      source.at = 0;
-      source.isDone = source.buffer.length === 0;
-    }),
-  );
+  const fetches = sources.filter(isEmpty).map(async (source) => {
+    const wanted = Math.min(most, Math.max(source.next, first));
+    source.next = 2 * wanted;
+    source.buffer = await source.cursor.nextv(wanted);
+    source.at = 0;
+    source.isDone = source.buffer.length === 0;
+  });
+  try {
+    await Promise.all(fetches);
+  } catch (error) {
+    // A fetch that outlasted this read would fill its buffer after the next seek.
+    await Promise.allSettled(fetches);
+    throw error;
+  }
 }
 
 /** A shard's share of `count` evenly spread entries, plus three standard deviations. */

@@ -1,6 +1,5 @@
 /** A cursor with a pin: if its user leaves it open, it closes when the pin expires. */
 
-import { harmless } from '../../runtime/base/index.js';
 import {
   type EntryForm,
   type FormedEntry,
@@ -20,17 +19,19 @@ const emptyCursor: StoreCursor = {
 };
 
 /**
- * Invariant: the inner cursor is closed once, by `close` or after the read in flight at the expiry.
+ * Invariants: the inner cursor is closed once, by `close` or after the read in flight at the
+ * expiry. A read that fails may have taken entries with it, so all reads fail alike until a seek.
  */
 export class PinnedCursor implements StoreCursor {
   #cursor: StoreCursor;
   readonly #pin: SnapshotPin;
   #reading: Promise<unknown> = done;
+  #failure: { readonly error: unknown } | null = null;
 
   constructor(cursor: StoreCursor, pins: SnapshotPins, holder: PinHolder) {
     this.#cursor = cursor;
     this.#pin = pins.grant(holder, async () => {
-      await this.#reading.catch(harmless('the reader gets the error'));
+      await this.#reading;
       await this.#cursor.close();
     });
     if (cursor.onClose !== undefined) cursor.onClose = this.#pin.close.bind(this.#pin);
@@ -41,23 +42,20 @@ export class PinnedCursor implements StoreCursor {
   }
 
   get immediate(): ImmediateReads | undefined {
-    return this.#pin.hasExpired ? undefined : this.#cursor.immediate;
+    return this.#pin.hasExpired || this.#failure !== null ? undefined : this.#cursor.immediate;
   }
 
   /** One call at a time. */
   nextv(count: number): Promise<StoreEntry[]> {
-    this.#pin.check();
-    return this.#remember(this.#cursor.nextv(count));
+    return this.#refusal() ?? this.#remember(this.#cursor.nextv(count));
   }
 
   nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
-    this.#pin.check();
-    return this.#remember(nextIn(this.#cursor, form, count));
+    return this.#refusal() ?? this.#remember(nextIn(this.#cursor, form, count));
   }
 
   skip(): Promise<number> {
-    this.#pin.check();
-    return this.#remember(skipOf(this.#cursor));
+    return this.#refusal() ?? this.#remember(skipOf(this.#cursor));
   }
 
   /** Reads an entry's large value while the cursor keeps it from being deleted. */
@@ -66,6 +64,7 @@ export class PinnedCursor implements StoreCursor {
   }
 
   seek(target: Uint8Array): void {
+    this.#failure = null;
     if (!this.#pin.hasExpired) this.#cursor.seek(target);
   }
 
@@ -78,8 +77,16 @@ export class PinnedCursor implements StoreCursor {
     return cursor.close();
   }
 
+  /** Throws THEMIS_SNAPSHOT_EXPIRED. */
+  #refusal(): Promise<never> | null {
+    this.#pin.check();
+    return this.#failure && Promise.reject(this.#failure.error);
+  }
+
   #remember<T>(read: Promise<T>): Promise<T> {
-    this.#reading = read;
+    this.#reading = read.catch((error: unknown) => {
+      this.#failure = { error };
+    });
     return read;
   }
 }
