@@ -15,7 +15,7 @@ export function toIdentity1(fileSystem: MemoryFileSystem, folder: string): void 
 /** The store at `/cluster` gets `cluster` and `identity` in version 1, and `member` for `node`. */
 export function toFormat1({ fileSystem }: { fileSystem: MemoryFileSystem }): void {
   const ports = { fileSystem, kernel };
-  const found = readBlock(ports, '/cluster/cluster', { magic: 'THEMISCL', version: 2 });
+  const found = readBlock(ports, '/cluster/cluster', { magic: 'THEMISCL', version: 3 });
   const cluster = must(found, 'the store is closed');
   writeBlock(ports, '/cluster', 'cluster', cluster, { magic: 'THEMISCL', version: 1 });
   for (let node = 1; node <= (cluster[33] ?? 0); node++) {

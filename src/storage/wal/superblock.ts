@@ -3,7 +3,7 @@
  *
  *   offset  size  field
  *        0     8  magic            "THEMISSB"
- *        8     4  format version   2; 3 if the log may have short commands
+ *        8     4  format version   2, 3 or 4: see `superblockVersions`
  *       12     4  checksum         algorithm: 1 = CRC32C
  *       16    16  clusterId
  *       32    16  nodeId
@@ -62,9 +62,12 @@ import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js
 import { checkIdentity, type Identity, identityBytes } from './identity.js';
 
 export const superblockCopies = 4;
-/** Version 3 has the fields of version 2, and says that the log may have short commands. */
-export const superblockVersions = { plain: 2, shortCommands: 3 } as const;
-const superblockVersion = superblockVersions.shortCommands;
+/**
+ * All have the same fields. Version 3 says that the log may have short commands. Version 4 says
+ * that a plain store's log may have runs: a release without them would give lower versions.
+ */
+export const superblockVersions = { first: 2, shortCommands: 3, runs: 4 } as const;
+const superblockVersion = superblockVersions.runs;
 
 const magic = 'THEMISSB';
 
@@ -201,8 +204,8 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
 function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
   const view = viewOf(block);
   // An unknown version fails the check of the nearest known one.
-  const { plain } = superblockVersions;
-  const version = Math.min(Math.max(view.getUint32(8, true), plain), superblockVersion);
+  const { first } = superblockVersions;
+  const version = Math.min(Math.max(view.getUint32(8, true), first), superblockVersion);
   const seal = checkSeal(kernel, block.subarray(0, limits.sectorBytes), { magic, version });
   if (seal.kind === 'newer') return seal;
   if (seal.kind === 'bad' || !isZero(block.subarray(limits.sectorBytes))) {

@@ -141,7 +141,7 @@ test('a file cut anywhere keeps the copies that are whole', () => {
 
 test('a newer format is refused by its version, a foreign cluster or node by its name', () => {
   const newer = blockOf(5);
-  viewOf(newer).setUint32(8, 4, true);
+  viewOf(newer).setUint32(8, 5, true);
   viewOf(newer).setUint32(508, tableKernel.crc32c(newer, 0, 508, 0), true);
   assert.is(outcome([newer, newer, newer, newer]), 'THEMIS_FORMAT_NEWER');
   assert.is(outcome([newer, newer, blockOf(5), blockOf(5)]), 'THEMIS_FORMAT_NEWER');

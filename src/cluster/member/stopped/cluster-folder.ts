@@ -17,8 +17,9 @@
  *                 zeros if unknown
  *     4092     4  CRC32C of bytes [0, 4092)
  *
- * All integers are little-endian. The version is 2; 1 has the same fields, and is raised
- * (migrations.ts).
+ * All integers are little-endian. Versions 1 and 2 have the same fields. Every open that writes
+ * stores version 3, which says that the logs may have runs: a release without them would give lower
+ * versions of keys.
  */
 import {
   foundingTopology,
@@ -32,7 +33,7 @@ import type { FolderFiles } from '../../../storage/tables/index.js';
 import { clusterName } from '../../../store/core/index.js';
 import { readBlock, writeBlock } from '../../replica/index.js';
 
-const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
+const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 3 };
 const states = { creating: 1, created: 2 } as const;
 const listOffset = 40;
 const raiseOffset = 252;
@@ -94,6 +95,7 @@ export function readCluster(ports: FolderFiles, location: string): ClusterManife
   const path = `${location}/${clusterName}`;
   const block =
     readBlock(ports, path, clusterFormat) ??
+    readBlock(ports, path, { ...clusterFormat, version: 2 }) ??
     readBlock(ports, path, { ...clusterFormat, version: 1 });
   if (block === null) return null;
   const view = viewOf(block);

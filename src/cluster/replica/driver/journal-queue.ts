@@ -53,7 +53,7 @@ export class JournalQueue {
   #waitingBytes = 0;
   #ballotCeiling: Ballot;
   /** A lower bound of the superblock's durable version. */
-  #version: number = superblockVersions.plain;
+  #version: number = superblockVersions.first;
   #raising = false;
   #isEnded = false;
 

@@ -59,7 +59,8 @@ export function membersAsNodes(fileSystem: FileSystem, location: string): FileRe
     const member = readIfPossible(fileSystem, path);
     if (!isSealed(member, 'THEMISME', 1)) return [];
     const found = readIfPossible(fileSystem, `${location}/${clusterName}`);
-    const cluster = isSealed(found, 'THEMISCL', 2) ? found : null;
+    // A node that was away at the first open finds version 3.
+    const cluster = [2, 3].some((version) => isSealed(found, 'THEMISCL', version)) ? found : null;
     // The open refuses the folder of another store, which must stay as it is.
     if (cluster !== null && !cluster.subarray(16, 32).equals(member.subarray(16, 32))) return [];
     return [

@@ -68,6 +68,8 @@ export interface LogStart {
   readonly historyBytes?: number;
   /** Leaves the superblock's `watched` as it is. Default: this start raises it. */
   readonly mayBeUnwatched?: boolean;
+  /** Raises the superblock to the version `runs`. Default false. */
+  readonly hasRuns?: boolean;
   readonly compression?: boolean;
   /** Least size of the file that keeps space for the next open; null for no file. Default 0. */
   readonly reserveBytes?: number | null;
@@ -553,6 +555,8 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
   const { superblock: before } = superblockOf(start, deps);
   const next = {
     ...nextRun(before, start),
+    // An open that is refused leaves the way back to the previous release.
+    version: log !== null && start.hasRuns ? superblockVersions.runs : before.version,
     logPosition: log?.position ?? before.logPosition,
     // After an accepted loss, the log may restart at a lower sequence.
     firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
@@ -581,7 +585,7 @@ function promisesOf({ ballot, sequence: boot, incarnation, ballotCeiling }: Supe
 function firstSuperblock(identity: Identity): Omit<Superblock, 'watched'> {
   const { clusterId, nodeId } = identity;
   return {
-    version: superblockVersions.plain,
+    version: superblockVersions.first,
     clusterId,
     nodeId,
     incarnation: 1,

@@ -93,6 +93,8 @@ interface StoreOpening {
   readonly beganMs: number;
   /** This open has a reader of the log's history from its start; see watch-history.ts. */
   readonly hasReader: boolean;
+  /** See StoreUse. */
+  readonly writesCopy: boolean;
   /** Log and state report to it, once `assemble` has built it. */
   store?: PlainStore;
 }
@@ -169,6 +171,7 @@ export async function openStoreOn(
     },
     beganMs: backend.clock.monotonicMs(),
     hasReader: !options.readOnly && (options.archive !== undefined || options.shared || writesCopy),
+    writesCopy,
   };
   countRepairs(backend.events, arena);
   try {
@@ -403,7 +406,7 @@ type LogIndexes = Pick<
 >;
 
 function logStartOf(
-  { backend, options, hasReader }: StoreOpening,
+  { backend, options, hasReader, writesCopy }: StoreOpening,
   setting: ComputeTarget,
   indexes: LogIndexes,
 ): LogStart {
@@ -417,6 +420,8 @@ function logStartOf(
     segmentBytes: options.segmentBytes,
     historyBytes: options.snapshotLogBytes,
     mayBeUnwatched: !hasReader,
+    // During an upgrade, clients of both releases may update one backup.
+    hasRuns: !writesCopy,
     compression: options.compression,
     statePath: stateDirectory(setting.directory),
     acceptLoss: options.recovery === 'accept-loss',
