@@ -253,6 +253,35 @@ export const mistakes: Topic = {
     await level.put('a', 'v');
   },
 
+  'a hook that changes the type or sublevel of an operation is refused': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    await level.put('a', 'old');
+    for (const change of [{ type: 'put', value: 'deleted' }, { sublevel: level.sublevel('bin') }]) {
+      const hook = (operation: object) => void Object.assign(operation, change);
+      level.hooks.prewrite.add(hook);
+      await refused('LEVEL_HOOK_ERROR', level.del('a'));
+      await refused('LEVEL_HOOK_ERROR', level.batch([{ type: 'del', key: 'a' }]));
+      await refused(
+        'LEVEL_HOOK_ERROR',
+        level.transaction(async (tx) => tx.del('a')),
+      );
+      level.hooks.prewrite.delete(hook);
+    }
+    assert.equal(await level.iterator().all(), [['a', 'old']]);
+  },
+
+  'a hook that removes itself runs once in an array of operations': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    let runs = 0;
+    const once = (): void => {
+      runs++;
+      level.hooks.prewrite.delete(once);
+    };
+    level.hooks.prewrite.add(once);
+    await level.batch([put('a', 'v'), put('b', 'v')]);
+    assert.is(runs, 1);
+  },
+
   'arguments that mean no harm pass': async ({ db, prefix }) => {
     const sublevel = db.sublevel(prefix);
     const options = { author: 'ada', sync: true, ttl: undefined };

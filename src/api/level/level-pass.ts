@@ -48,10 +48,10 @@ class PassedOperations {
   readonly event: object[] = [];
 }
 
-/** It keeps the hooks that its level had when it began. */
+/** As in Level, that of a chained batch keeps the hooks that its level had when it began. */
 export class LevelPass {
   readonly level: AnyLevel;
-  readonly #hook: HookFunction | null;
+  readonly #firstHooks: HookFunction | null;
   readonly #isListened: boolean;
   readonly #call: WriteMethod;
   #own = new PassedOperations();
@@ -64,9 +64,8 @@ export class LevelPass {
   };
 
   constructor(level: AnyLevel, call: WriteMethod) {
-    const { prewrite } = level.hooks;
     this.level = level;
-    this.#hook = Reflect.get(prewrite, 'noop') ? null : Reflect.get(prewrite, 'run');
+    this.#firstHooks = hooksOf(level);
     this.#isListened = level.listenerCount('write') > 0;
     this.#call = call;
   }
@@ -88,7 +87,8 @@ export class LevelPass {
   /** Changes the operation. Throws as `StoredOperations.of`. */
   add(given: OpenOperation): void {
     const operation = this.#checked(given);
-    if (this.#hook !== null) this.#runHook(this.#hook, operation);
+    const hooks = this.#call === 'chained' ? this.#firstHooks : hooksOf(this.level);
+    if (hooks !== null) this.#runHook(hooks, operation);
     // The operations of a hook must work in a transaction as they do in `put`.
     if (this.#call === 'transaction' && operation.type === 'put') {
       checkKeepsType(operation.valueEncoding as object, operation.value);
@@ -110,9 +110,8 @@ export class LevelPass {
     } catch (error) {
       throw new ThemisError('LEVEL_HOOK_ERROR', 'A prewrite hook failed; see `cause`.', error);
     }
-    operation.type = type;
-    // A listener may pass the operation to `batch`, which refuses `sublevel: undefined`.
-    if (operation.sublevel !== sublevel) operation.sublevel = sublevel ?? null;
+    if (operation.type !== type) throw changedByHook('type');
+    if (operation.sublevel !== sublevel) throw changedByHook('sublevel');
     this.#checked(operation);
     if (readKey?.equals(encodedKey(operation)) === false) throw movedByHook();
   }
@@ -160,6 +159,11 @@ export class LevelPass {
   }
 }
 
+/** One function that runs all prewrite hooks of the level. */
+function hooksOf({ hooks: { prewrite } }: AnyLevel): HookFunction | null {
+  return Reflect.get(prewrite, 'noop') ? null : Reflect.get(prewrite, 'run');
+}
+
 /** Level's test suite prescribes the message. */
 export function checkType({ type }: RawOperation): 'put' | 'del' {
   if (type === 'put' || type === 'del') return type;
@@ -178,6 +182,13 @@ function isWithin(level: AnyLevel | null, outer: AnyLevel): boolean {
 
 function encodedKey({ key, keyEncoding }: OpenOperation): Uint8Array {
   return bytesOf((keyEncoding as AnyEncoding).encode(key));
+}
+
+function changedByHook(field: string): ThemisError {
+  const message =
+    `A prewrite hook changed the ${field} of an operation, which Level does not allow. Nothing ` +
+    'was written; let the hook add another operation with `batch.add`.';
+  return new ThemisError('LEVEL_HOOK_ERROR', message);
 }
 
 function movedByHook(): ThemisError {

@@ -37,7 +37,7 @@ export function checkOperationCount(operations: readonly WriteOperation[]): void
   const surplus = operations.length - limits.batchOperationsMax;
   // The last write of a transaction also changes its record, and must never be refused.
   if (surplus > 1 || (surplus === 1 && !operations.some(({ key }) => staysWithShard(key)))) {
-    throw tooManyOperations(operations);
+    throw tooManyOperations();
   }
 }
 
@@ -46,12 +46,12 @@ export function checkOperationCount(operations: readonly WriteOperation[]): void
  * The part's record contains its operations, so the record's own write checks their bytes.
  */
 export function checkPartLimits(operations: readonly WriteOperation[]): void {
-  if (operations.length > limits.batchOperationsMax) throw tooManyOperations(operations);
+  if (operations.length > limits.batchOperationsMax) throw tooManyOperations();
   for (const { key } of operations) checkKey(key);
 }
 
-function tooManyOperations({ length }: readonly WriteOperation[]): ThemisError {
-  const message = `A batch of ${length} operations exceeds the limit of ${limits.batchOperationsMax}; split it.`;
+function tooManyOperations(): ThemisError {
+  const message = `A batch exceeds the limit of ${limits.batchOperationsMax} operations; split it.`;
   return new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
 }
 
