@@ -10,7 +10,7 @@ export const archiveBugs: readonly SimulatedBug[] = [
   bug(
     'a restore follows the branch that a restored store has replaced',
     'branches',
-    'hasTime || !replaced.has(archive.name)',
+    'hasTime || !ended.has(archive.name)',
     "hasTime || archive.name === 'main'",
   ),
   bug(

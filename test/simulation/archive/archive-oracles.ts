@@ -1,9 +1,14 @@
 /** What a store held at each true time, and what its archive must therefore restore. */
-import { isThemisError } from '../../../src/runtime/base/index.js';
+import { isThemisError, messageOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { pagesOf, userRange } from '../../../src/storage/state/index.js';
 import type { RestoreChoice } from '../../../src/store/backup/archive/archive-reader.js';
-import { type RestorePoint, restorePointAt } from '../../../src/store/backup/index.js';
+import {
+  chooseBranch,
+  type RestorePoint,
+  readBranches,
+  restorePointAt,
+} from '../../../src/store/backup/index.js';
 import type { SimLife } from '../nodes/sim-life.js';
 import type { SimBucket } from './sim-bucket.js';
 
@@ -56,13 +61,30 @@ export class ArchiveOracles {
     given: Partial<RestoreChoice> = {},
   ): Promise<RestorePoint | null> {
     const archive = await this.#bucket.open(this.#operator);
+    if (archive === null) return null;
     const choice = { atMs, range: null, readsOnce: true, ...given };
     try {
-      return archive && (await restorePointAt(archive, choice, this.#operator.clock));
+      return await restorePointAt(archive, choice, this.#operator.clock);
     } catch (error) {
+      // The operator knows that it has been killed.
+      if (/replaced store that may still run/.test(messageOf(error))) {
+        const later = { atMs, name: undefined, nowMs: Number.POSITIVE_INFINITY };
+        const branch = chooseBranch(await readBranches(archive), later).archive.name;
+        return this.pointAt(atMs, { ...given, branch });
+      }
       if (isThemisError(error, 'THEMIS_ARCHIVE_SPAN')) return null;
       // After a wrong clock, two branches may have one time.
       if (atMs !== null && isThemisError(error, 'THEMIS_ARCHIVE_AMBIGUOUS')) return null;
+      throw error;
+    }
+  }
+
+  /** An archive that refuses to choose a branch, as during a rollback, is not empty. */
+  async isEmpty(): Promise<boolean> {
+    try {
+      return (await this.pointAt(null)) === null;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_ARCHIVE_AMBIGUOUS')) return false;
       throw error;
     }
   }

@@ -283,7 +283,7 @@ export class ArchiveSimulation {
     const host = this.#host;
     if (host === null) return;
     const life = new SimLife('writer', new SimClock(scheduler, 1, 0));
-    const isNew = (await this.#oracles.pointAt(null)) === null;
+    const isNew = await this.#oracles.isEmpty();
     const archiver = await this.#bucket.archiverFor(life, {
       restore: 'if-missing',
       archiveRetentionSeconds: isNew ? retentionSeconds : undefined,
@@ -306,6 +306,8 @@ export class ArchiveSimulation {
 
   /** Ends the chain as `archive release` of 0.5.0 does. Two leaders then race to begin the next. */
   async #release(draw: RandomStream): Promise<void> {
+    // During a rollback the archive has no newest branch.
+    if (this.#leader?.archiver.status().state !== 'shipping') return;
     const branch = await this.#newestBranch();
     const head = branch?.contents.spans.length ? branch.contents.head : null;
     if (!branch || !head || head.header.owner !== this.#host?.store.watches.storeId) return;

@@ -164,12 +164,18 @@ export function chooseBranch(all: readonly Branch[], { atMs, name, nowMs }: Bran
   const begun = used.filter(({ contents: { spans } }) => {
     return spans.length === 0 || spans.some(({ fromMs }) => fromMs <= timeMs);
   });
-  const rivals = begun.filter(({ archive, contents: { spans } }) => {
-    const hasTime = spans.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
-    return hasTime || !replaced.has(archive.name);
-  });
+  const rivalsBeside = (ended: ReadonlySet<string>): Branch[] =>
+    begun.filter(({ archive, contents: { spans } }) => {
+      const hasTime = spans.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
+      return hasTime || !ended.has(archive.name);
+    });
+  const rivals = rivalsBeside(replaced);
   if (rivals.length > 1) {
-    const what = 'several stores that have continued one history';
+    const afterSilence = retiredAmong(all, Number.POSITIVE_INFINITY).replaced;
+    const what =
+      rivalsBeside(afterSilence).length > 1
+        ? 'several stores that have continued one history'
+        : 'a replaced store that may still run. If it has stopped, this ends within three minutes';
     throw new ThemisError('THEMIS_ARCHIVE_AMBIGUOUS', refusal(what, rivals));
   }
   // Without a rival, the time lies before all branches, or between one and its successor.

@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
 import { backupPorts, openAnyStore } from '../../../../src/api/database/open-any-store.js';
-import { KiB, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
+import { KiB, MiB, messageOf, ThemisError } from '../../../../src/runtime/base/index.js';
 import { validateOptions } from '../../../../src/runtime/config/index.js';
 import { probeKeysStart } from '../../../../src/storage/state/index.js';
 import {
@@ -471,10 +471,11 @@ for (const isSeen of [true, false]) {
       const copy = await Stepped.open(at('copy'), { archive }, {}, timeMs + 61_000);
       await writeAll(copy, { n: 'staging' });
       await copy.close();
-      if (isSeen) assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+      const refusal = () => stateAt(archive, null).then(String, messageOf);
+      if (isSeen) assert.match(await refusal(), 'a replaced store that may still run');
       await settled(original);
       await original.close();
-      assert.is(await codeFrom(stateAt(archive, null)), 'THEMIS_ARCHIVE_AMBIGUOUS');
+      assert.match(await refusal(), 'several stores that have continued one history');
     }));
 }
 
