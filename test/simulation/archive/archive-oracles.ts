@@ -106,7 +106,7 @@ export class ArchiveOracles {
     for (const { atMs, text, branch } of young.slice(0, 2)) {
       const point = await this.pointAt(atMs, { branch });
       const found = point && textOf(await contentsOf(point));
-      if (found === text) continue;
+      if (found === text || (point === null && (await this.#doubtsClock(atMs, branch)))) continue;
       throw new Error(
         `retention: the moment of ${this.nowMs - atMs} ms ago has ${found}, not ${text}`,
       );
@@ -118,6 +118,11 @@ export class ArchiveOracles {
     const text = point && textOf(await contentsOf(point));
     if (text === null || this.#held(text, atMs - limits.archiveGapMs, atMs)) return;
     throw new Error(`that time: ${this.nowMs - atMs} ms ago the store did not hold ${text}`);
+  }
+
+  async #doubtsClock(atMs: number, branch: string): Promise<boolean> {
+    const point = await this.pointAt(atMs, { branch, allowsGap: true });
+    return point?.warnings.some((warning) => warning.includes('may have later writes')) === true;
   }
 
   #held(text: string, fromMs: number, toMs: number): boolean {

@@ -109,17 +109,24 @@ export async function restorePointAt(
   const { route, atMs, moment } = nearer === undefined ? first : await readIn(nearer);
   const close = () => moment.close().finally(() => spool?.close());
   const warnings: string[] = [];
+  const refuseUnlessAllowed = async (doubt: string): Promise<void> => {
+    warnings.push(doubt);
+    if (allowsGap) return;
+    await close();
+    const advice = 'Choose another time, or accept that restore point with --allow-gap.';
+    throw new ThemisError('THEMIS_ARCHIVE_SPAN', `${doubt} ${advice}`);
+  };
   if (moment.gapEndMs !== null || (wantedMs ?? atMs) - atMs > limits.archiveGapMs) {
-    const gap = gapText(archive, moment, wantedMs ?? atMs);
-    warnings.push(gap);
-    if (!allowsGap) {
-      await close();
-      const advice = 'Choose another time, or accept that restore point with --allow-gap.';
-      throw new ThemisError('THEMIS_ARCHIVE_SPAN', `${gap} ${advice}`);
-    }
+    await refuseUnlessAllowed(gapText(archive, moment, wantedMs ?? atMs));
   }
-  const alike = contents.spans.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
-  if (chosenMs !== null && alike.length > 1) {
+  const spansSince = (sinceMs: number): number =>
+    contents.spans.filter(({ fromMs, toMs }) => fromMs <= atMs && sinceMs <= toMs).length;
+  const isLongBefore = atMs - moment.timeMs > limits.archiveIdleMsMax;
+  if (chosenMs !== null && isLongBefore && spansSince(moment.timeMs) > 1) {
+    // A clock that was corrected while the store was down looks like a long downtime.
+    const point = `The restore point before this time, ${timeText(moment.timeMs)},`;
+    await refuseUnlessAllowed(`A clock was set back. ${point} may have later writes.`);
+  } else if (chosenMs !== null && spansSince(atMs) > 1) {
     warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
   }
   const lineage = async () => lineageAt(moment, head.header);
