@@ -11,6 +11,7 @@ import {
   openSync,
   readFileSync,
   rmSync,
+  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,10 +27,20 @@ const env = {
   WINEDLLOVERRIDES: 'mscoree,mshtml=',
 };
 
+/** V8 dies in the `VirtualAlloc2` of Wine 8, and does without the call if it finds none. */
+function hideVirtualAlloc2() {
+  const program = readFileSync(windowsNode);
+  const at = program.indexOf('VirtualAlloc2\0');
+  if (at < 0) return;
+  program.write('VirtualAlloc_', at);
+  writeFileSync(windowsNode, program);
+}
+
 /** Node.js cannot use a pipe or terminal of Linux as a standard stream, but it can use a file. */
 function runInto(file, words) {
   // Node.js refuses Wine's default, Windows 7.
   if (!existsSync(env.WINEPREFIX)) spawnSync('wine', ['winecfg', '-v', 'win10'], { env });
+  hideVirtualAlloc2();
   const stdio = ['ignore', file, file];
   const { status, error } = spawnSync('wine', [windowsNode, ...words], { env, stdio });
   if (error !== undefined) throw error;
