@@ -673,4 +673,12 @@ export const plantedBugs: readonly PlantedBug[] = [
     test: 'test/cluster/replica/service/replica-service.test.js',
     expects: 'a read asks the leader whether it leads still',
   },
+  {
+    name: 'a cursor goes on behind the entries of a failed read',
+    file: 'src/store/scans/pinned-cursor.js',
+    find: 'this.#failure = { error };',
+    replace: '',
+    test: 'test/store/scans/pinned-cursor.test.js',
+    expects: 'of a shard fails, and so do all reads until a seek',
+  },
 ];
