@@ -71,6 +71,19 @@ export interface RestoreChoice {
   readonly onReplay?: ReplayListener;
 }
 
+/** Null unless a clock was set back across the time `atMs`, or since its restore point. */
+function clockStepAt(spans: readonly ArchiveSpan[], atMs: number, pointMs: number) {
+  const spansSince = (sinceMs: number): number =>
+    spans.filter(({ fromMs, toMs }) => fromMs <= atMs && sinceMs <= toMs).length;
+  // A clock that was corrected while the store was down looks like a long downtime.
+  if (atMs - pointMs > limits.archiveIdleMsMax && spansSince(pointMs) > 1) {
+    const point = `The restore point before this time, ${timeText(pointMs)},`;
+    return { text: `A clock was set back. ${point} may have later writes.`, mayBeWrong: true };
+  }
+  const text = 'A clock was set back, so the archive has this time twice; this is the later.';
+  return spansSince(atMs) > 1 ? { text, mayBeWrong: false } : null;
+}
+
 /** The last moment at or before a time. Throws THEMIS_ARCHIVE_SPAN, _AMBIGUOUS and _CORRUPT. */
 export async function restorePointAt(
   whole: ArchiveObjects,
@@ -108,26 +121,14 @@ export async function restorePointAt(
   if (nearer !== undefined) await first.moment.close();
   const { route, atMs, moment } = nearer === undefined ? first : await readIn(nearer);
   const close = () => moment.close().finally(() => spool?.close());
-  const warnings: string[] = [];
-  const refuseUnlessAllowed = async (doubt: string): Promise<void> => {
-    warnings.push(doubt);
-    if (allowsGap) return;
+  const isInGap = moment.gapEndMs !== null || (wantedMs ?? atMs) - atMs > limits.archiveGapMs;
+  const clockStep = chosenMs === null ? null : clockStepAt(contents.spans, atMs, moment.timeMs);
+  const warnings = isInGap ? [gapText(archive, moment, wantedMs ?? atMs)] : [];
+  if (clockStep !== null) warnings.push(clockStep.text);
+  if ((isInGap || clockStep?.mayBeWrong) && !allowsGap) {
     await close();
     const advice = 'Choose another time, or accept that restore point with --allow-gap.';
-    throw new ThemisError('THEMIS_ARCHIVE_SPAN', `${doubt} ${advice}`);
-  };
-  if (moment.gapEndMs !== null || (wantedMs ?? atMs) - atMs > limits.archiveGapMs) {
-    await refuseUnlessAllowed(gapText(archive, moment, wantedMs ?? atMs));
-  }
-  const spansSince = (sinceMs: number): number =>
-    contents.spans.filter(({ fromMs, toMs }) => fromMs <= atMs && sinceMs <= toMs).length;
-  const isLongBefore = atMs - moment.timeMs > limits.archiveIdleMsMax;
-  if (chosenMs !== null && isLongBefore && spansSince(moment.timeMs) > 1) {
-    // A clock that was corrected while the store was down looks like a long downtime.
-    const point = `The restore point before this time, ${timeText(moment.timeMs)},`;
-    await refuseUnlessAllowed(`A clock was set back. ${point} may have later writes.`);
-  } else if (chosenMs !== null && spansSince(atMs) > 1) {
-    warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
+    throw new ThemisError('THEMIS_ARCHIVE_SPAN', [...warnings, advice].join(' '));
   }
   const lineage = async () => lineageAt(moment, head.header);
   if (takesOver && seemsRunning(head, clock.wallMs(), limits.archiveOverdueMs)) {
