@@ -471,7 +471,11 @@ for (const isSeen of [true, false]) {
       const copy = await Stepped.open(at('copy'), { archive }, {}, timeMs + 61_000);
       await writeAll(copy, { n: 'staging' });
       await copy.close();
-      const refusal = () => stateAt(archive, null).then(String, messageOf);
+      const refusal = async (): Promise<string> => {
+        const state = stateAt(archive, null);
+        assert.is(await codeFrom(state), 'THEMIS_ARCHIVE_AMBIGUOUS');
+        return state.then(String, messageOf);
+      };
       if (isSeen) assert.match(await refusal(), 'a replaced store that may still run');
       await settled(original);
       await original.close();
