@@ -61,6 +61,19 @@ test('every form of a table gives the same records', async () => {
   }
 });
 
+test('a table is not taken for JSON where a cell begins a line with a brace', async () => {
+  for (const mark of ',;|\t') {
+    const { records, err } = await imported(`id${mark}a${mark}b\n1${mark}"\n{"${mark}x}\n`);
+    assert.equal(records, [{ id: '1', a: '\n{', b: 'x}' }], err);
+  }
+  const { records, err } = await imported('a,id\rx,"\r{"\ry,2}\r');
+  assert.equal(
+    records.map(({ id }) => id),
+    ['\r{', '2}'],
+    err,
+  );
+});
+
 /** A pattern stands for a refusal. */
 async function assertValue(input: string, flags: string, wanted: unknown): Promise<void> {
   const { records, err } = await imported(input, flags);

@@ -45,8 +45,8 @@ interface RunningImport extends TargetAccess {
 
 /** The start of an array of objects, or of an object. */
 const jsonStart = /^\s*(?:\[\s*[{\]]|\{\s*["}])/;
-/** Valid CSV has no such line, since it doubles the quotes in a cell. */
-const jsonLine = /^\{ *"[^"\t\n][^\t\n]*\}\r?$/m;
+/** Valid CSV has no such line: its quote would be doubled, or precede a delimiter or line end. */
+const jsonLine = /^\{ *"[^",;|\t\r\n][^\t\n]*\}\r?$/m;
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { words, settings, terminal, environment } = context;
