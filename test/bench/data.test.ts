@@ -1,8 +1,9 @@
 /** Keys, values and their order: distinct, checkable, the same for the same seed. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { keyOf, Shuffle, stampedKey, ValueSource } from '../../bench/kv/index.js';
+import * as fc from '../fixtures/properties.js';
 
 test('keys have 16 digits and sort like their numbers', async () => {
   const number = fc.integer({ min: 0, max: 10 ** 15 });

@@ -1,8 +1,9 @@
 /** Histogram: percentiles against sorted samples, merging, and the limits of its range. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Histogram } from '../../bench/harness/index.js';
+import * as fc from '../fixtures/properties.js';
 
 const percents = [0, 1, 25, 50, 90, 99, 99.9, 100] as const;
 

@@ -1,8 +1,9 @@
 /** Rounds: turns rotate, ratios are taken per round, medians are medians. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inTurn, median, medianRatio, runInTurns, spread } from '../../bench/harness/index.js';
+import * as fc from '../fixtures/properties.js';
 
 test('each round starts with another contestant, and everybody runs once a round', async () => {
   const order: string[] = [];

@@ -1,10 +1,10 @@
 /** The contract of Kernel, as a suite to be called once per tier. The oracle is naive.ts. */
 
-import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/runtime/base/index.js';
 import type { Kernel } from '../../src/runtime/kernel/index.js';
 import { naiveKernel } from '../../src/runtime/kernel/naive.js';
+import * as fc from '../fixtures/properties.js';
 import type { Register } from './register.js';
 
 const lengthsMax = 600;

@@ -1,9 +1,10 @@
 /** Any matrix over any choice of up to twelve shards, and a slab to apply it to. */
-import * as fc from 'fast-check';
+
 import * as assert from 'uvu/assert';
 import type { ShardProduct } from '../../src/runtime/kernel/coding-kernel.js';
 import { type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
 import { naiveCoding } from '../../src/runtime/kernel/naive-coding.js';
+import * as fc from '../fixtures/properties.js';
 
 interface ProductCase {
   readonly product: ShardProduct;

@@ -13,7 +13,7 @@ import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { seededRandom } from '../../src/runtime/io/index.js';
 import { mergedOperationsOf } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { randomSeed } from '../fixtures/test-seed.js';
+import { testSeed as seed } from '../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import {
   assertTelling,
@@ -24,8 +24,6 @@ import {
   readAll,
   runClients,
 } from './client-runs.js';
-
-const seed = randomSeed();
 
 const clientCount = 7;
 

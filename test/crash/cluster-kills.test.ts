@@ -7,13 +7,11 @@
 
 import { test } from 'uvu';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { randomSeed } from '../fixtures/test-seed.js';
+import { testSeed as seed } from '../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import { assertTelling } from './client-runs.js';
 import { type Life, runCluster } from './cluster-lives.js';
 import { clusterOptions as options } from './cluster-sweeps.js';
-
-const seed = randomSeed();
 
 const scenarios: readonly { readonly name: string; readonly lives: readonly Life[] }[] = [
   {

@@ -11,12 +11,11 @@ import * as assert from 'uvu/assert';
 import type { ThemisOptions } from '../../src/index.js';
 import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { randomSeed } from '../fixtures/test-seed.js';
+import { testSeed as seed } from '../fixtures/test-seed.js';
 import { FolderModel, workers } from './folder-model.js';
 import { type KillPlan, runWriter, type WriterReport } from './writer-process.js';
 
 const MiB = 1024 * 1024;
-const seed = randomSeed();
 
 /** A folder, and how its writers live and die. */
 interface Scenario {

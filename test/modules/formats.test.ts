@@ -1,12 +1,12 @@
 /** The values of modules as bytes, and the times of schedules. */
 import { deepStrictEqual } from 'node:assert';
 import { runInNewContext } from 'node:vm';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cborEncoding } from '../../src/modules/common/index.js';
 import { nextDueMs } from '../../src/modules/queue/schedule.js';
 import { fromTagged, toTagged } from '../../src/runtime/base/index.js';
+import * as fc from '../fixtures/properties.js';
 
 const { encode, decode } = cborEncoding;
 

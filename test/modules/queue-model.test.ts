@@ -1,8 +1,9 @@
 /** Several workers against a model, with kills, lost answers and steps of the clock. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/runtime/base/index.js';
+import * as fc from '../fixtures/properties.js';
 import { QueueWorld } from './queue-world.js';
 
 const claimMs = 6_000;
@@ -122,7 +123,7 @@ test('no change is lost, no runs of an id overlap, and nothing is left', async (
       assert.equal([successes > 0, listings], failures === Infinity ? [false, 1] : [true, 0]);
     }
   });
-  await fc.assert(property, { numRuns: 100, seed: 1, endOnFailure: true });
+  await fc.assert(property, { numRuns: 100, endOnFailure: true });
 });
 
 test.run();

@@ -2,9 +2,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
+import * as fc from '../fixtures/properties.js';
 import { withClock } from '../fixtures/thread-clock.js';
 import { openNew, steady } from './forms.js';
 import { ownWritesPassed } from './internals.js';

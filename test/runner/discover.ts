@@ -18,6 +18,8 @@ export interface TestFile extends Candidate {
   readonly runsStores: boolean;
   /** It has one of those lines, `// long: <why>` or `// own process: <why>`. */
   readonly hasOwnProcess: boolean;
+  /** It imports `testSeed` or the properties, so that another seed gives it other inputs. */
+  readonly isSeeded: boolean;
 }
 
 /** The compiled tests of this checkout. */
@@ -47,7 +49,8 @@ function describe(name: string, path: string): TestFile {
   const runsStores = isRealTime || says('virtual-time');
   const suite = isLong ? 'long' : isRealTime ? 'real-time' : 'files';
   const hasOwnProcess = runsStores || isLong || says('own process');
-  return { name, path, suite, isLong, isAlways, isRealTime, runsStores, hasOwnProcess };
+  const isSeeded = /\btestSeed\b|fixtures\/properties\.js/.test(source);
+  return { name, path, suite, isLong, isAlways, isRealTime, runsStores, hasOwnProcess, isSeeded };
 }
 
 /**

@@ -1,4 +1,5 @@
 /** The table of the suites of `test:all` and `test:nightly`: what each needs, and its parts with their estimated seconds. */
+import { randomInt } from 'node:crypto';
 import { join, relative, resolve, sep } from 'node:path';
 import { chaosScenarios, type ListedScenario, workloadNames } from '../../src/tools/chaos/index.js';
 import { sweeps } from '../crash/all-sweeps.js';
@@ -77,6 +78,13 @@ function seedParts(): Part[] {
       return script(`seeds/${profile}-${from}`, 60, command, virtual);
     }),
   );
+}
+
+/** Each run has another seed, which a failed part prints. */
+function propertyParts(): Part[] {
+  const env = { THEMIS_TEST_SEED: `${randomInt(2 ** 30)}` };
+  const files = findTestFiles(testRoot).filter(({ isSeeded }) => isSeeded);
+  return partsOf(files).map((part) => ({ ...part, name: `properties/${part.name}`, env }));
 }
 
 const sweepsOnDisks = ['power-cuts', 'emptied-disks'];
@@ -275,6 +283,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
   const { compiler, etcd, fileSystems, h2load, mounts, openssl } = needs;
   return [
     { name: 'seeds', parts: seedParts() },
+    { name: 'properties', parts: propertyParts() },
     { name: 'sweeps', parts: sweepParts() },
     { name: 'disks', parts: diskParts(), needs: [fileSystems, mounts] },
     { name: 'planted', parts: plantedParts() },

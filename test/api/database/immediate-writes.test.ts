@@ -5,7 +5,6 @@
  */
 import { deepStrictEqual } from 'node:assert';
 import { setImmediate } from 'node:timers/promises';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storeOf } from '../../../src/api/database/copied-store.js';
@@ -18,7 +17,7 @@ import {
   type ListStep,
   type RecordedTransaction,
 } from '../../../src/tools/checker/index.js';
-import { withErrorInReport } from '../../fixtures/properties.js';
+import * as fc from '../../fixtures/properties.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { asAnother } from '../../promises/trial.js';
 
@@ -182,7 +181,7 @@ test('results, errors and logs are the same with and without immediate writes', 
     deepStrictEqual(immediate, general);
   });
   try {
-    await fc.assert(property, { numRuns: 30, endOnFailure: true, ...withErrorInReport });
+    await fc.assert(property, { numRuns: 30, endOnFailure: true });
     assert.ok((subjects[0]?.proposed ?? 0) > 0, 'writes were immediate');
   } finally {
     for (const { db } of subjects) await db.close();
@@ -259,7 +258,7 @@ test('lean and general transactions and conditional writes are serializable toge
     await Promise.all(processes);
     deepStrictEqual(findAnomalies(history), []);
   });
-  await fc.assert(property, { numRuns: 30, endOnFailure: true, ...withErrorInReport });
+  await fc.assert(property, { numRuns: 30, endOnFailure: true });
 });
 
 test('a write of the same tick conflicts, even below another key with its hash', async () => {

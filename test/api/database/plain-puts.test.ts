@@ -1,9 +1,10 @@
 /** Strings are encoded without their encoding's function, and must get the same bytes. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
 import { keyOf, nameOf } from '../../../src/protocols/transaction/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const anyUnit = fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code));

@@ -8,10 +8,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
-import { randomSeed } from '../../fixtures/test-seed.js';
+import { testSeed as seed } from '../../fixtures/test-seed.js';
 import { openWorld, pass, type World } from './expiry/expiry-world.js';
-
-const seed = randomSeed();
 
 const keysMax = 99;
 

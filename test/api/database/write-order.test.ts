@@ -2,7 +2,7 @@
  * Writes of any size that overlap leave what the same calls leave one after the other, with the
  * bytes that they were called with. fast-check prints the seed of a failure.
  */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
@@ -15,6 +15,7 @@ import {
   openOn,
   textOf,
 } from '../../crash/memory-machine.js';
+import * as fc from '../../fixtures/properties.js';
 
 /** Values above 300 bytes go to devices. */
 const sizes = { small: 20, large: 2_000 };

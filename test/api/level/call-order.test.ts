@@ -3,7 +3,7 @@
  * in every form of the store, or in the one that an argument names. fast-check prints the seed.
  */
 // virtual-time: whole clusters in memory
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { opened, RemoteThemis } from '../../../src/api/database/index.js';
@@ -16,7 +16,7 @@ import { limits } from '../../../src/runtime/config/index.js';
 import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
 import type { PublicStore } from '../../../src/store/contract/index.js';
 import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
-import { withErrorInReport } from '../../fixtures/properties.js';
+import * as fc from '../../fixtures/properties.js';
 import { virtualTimers } from '../../fixtures/virtual-runtime.js';
 import { shards, spreadKeys } from '../../promises/keys.js';
 import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
@@ -245,7 +245,7 @@ for (const [name, open] of Object.entries(forms)) {
       return new ModelRun(db, `${++runs}/`, largeBytes).run(all);
     });
     try {
-      await fc.assert(property, { numRuns, endOnFailure: true, ...withErrorInReport });
+      await fc.assert(property, { numRuns, endOnFailure: true });
     } finally {
       await db.close();
       await owner?.close();

@@ -1,17 +1,15 @@
 /** Iterators that answer from memory against abstract-level's iterator, and against a history. */
 import { AbstractIterator, AbstractKeyIterator } from 'abstract-level';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../src/index.js';
 import { findWrongKeys, type KeyEvent } from '../../../src/tools/checker/index.js';
 import { testAddon } from '../../fixtures/addon.js';
+import * as fc from '../../fixtures/properties.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { randomSeed } from '../../fixtures/test-seed.js';
 
 type Scan = ReturnType<Themis['iterator']>;
 
-const seed = randomSeed();
 const small = { segmentBytes: 1 << 22 };
 
 const Base: new (level: object, options: object) => Scan = AbstractKeyIterator as never;
@@ -194,7 +192,7 @@ test('random programs have the outcomes of abstract-level', async () => {
     for (const scan of scans) await scan.close();
     assert.is((await db.info()).oldestSnapshot, null);
   });
-  await fc.assert(property, { numRuns: 200, seed });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test('an entry that cannot be decoded counts toward the limit', async () => {

@@ -1,8 +1,9 @@
 /** Reads that decode strings without Buffers equal those that decode Buffers. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, Themis } from '../../../src/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const small = { segmentBytes: 1 << 20 };

@@ -1,6 +1,5 @@
 /** Tuples sort as their elements do, and survive their text for people. */
 import { deepStrictEqual } from 'node:assert';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -9,6 +8,7 @@ import {
   parseTupleKey,
   tupleKeyText,
 } from '../../../src/api/level/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const bigints = fc.oneof(fc.bigInt(), fc.bigInt(-300n, 300n), fc.bigInt(-(2n ** 73n), 2n ** 73n));
 const dates = fc.date({ noInvalidDate: true });

@@ -1,5 +1,5 @@
 /** Any members become any others by changes that never leave the group with fewer voters. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { changesTo } from '../../../src/cluster/replica/membership-reconciler.js';
@@ -7,6 +7,7 @@ import type { MemberName, Membership } from '../../../src/protocols/consensus/in
 import { changeOf } from '../../../src/protocols/consensus/membership-change.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { firstMembership } from '../../../src/store/core/log/first-group.js';
+import * as fc from '../../fixtures/properties.js';
 
 const everybody = { isReachable: () => true, isCaughtUp: () => true };
 

@@ -1,10 +1,10 @@
 /** The page decoder gives the value of cbor-x, or none. */
 import { deepStrictEqual } from 'node:assert';
 import { inspect } from 'node:util';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cborEncoding, PageDecoder, unusual } from '../../../src/modules/common/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 /** Decodes the values as one page. Returns how many of them the decoder has answered. */
 function compare(values: readonly Buffer[]): number {

@@ -11,13 +11,13 @@ import { groupOf } from '../../../src/protocols/metadata/index.js';
 import { codeOf, messageOf, must, tryRead } from '../../../src/runtime/base/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { eventually } from '../../deploy/eventually.js';
-import { randomSeed } from '../../fixtures/test-seed.js';
+import { testSeed } from '../../fixtures/test-seed.js';
 import { bodyFor, type KnownValues } from './generated-bodies.js';
 import { ownerOf, TwoApplications, type Who } from './two-applications.js';
 
 const bodiesPerRow = 40;
 const waitMs = 30_000;
-const random = seededRandom(randomSeed()).stream('bodies');
+const random = seededRandom(testSeed).stream('bodies');
 const cluster = new TwoApplications();
 const rows = Object.values(methods).map(({ number }) => must(methodOf(number), 'it has a row'));
 /** A node reports any error that is not its own, such as a TypeError, as an assertion. */

@@ -1,8 +1,9 @@
 /** Open calls behave like a map in the order of the calls. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { OpenCalls } from '../../../src/network/frames/caller.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('calls are found and listed, however long some stay and wherever numbers wrap', async () => {
   const steps = fc.array(fc.tuple(fc.nat(200), fc.nat(200), fc.nat(9)), { maxLength: 12 });

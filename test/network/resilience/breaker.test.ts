@@ -1,5 +1,5 @@
 /** Breakers: five failures open one, one probe at a time tests the peer, two successes close it. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -10,6 +10,7 @@ import {
   settle,
 } from '../../../src/network/resilience/breaker.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 /** `+` and `-` are calls with that outcome, `?` one that shows nothing; numbers pass seconds. */
 function after(script: string, isLastResort = false): { state: BreakerState; admitted: string } {

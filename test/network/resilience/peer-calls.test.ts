@@ -1,5 +1,5 @@
 /** Calls to peers that answer, fail, hang and come back, in virtual time. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { CallAttempt } from '../../../src/network/resilience/attempt.js';
@@ -12,6 +12,7 @@ import {
 import { type ErrorCode, isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { VirtualTime } from './virtual-time.js';
 
 /** A peer answers after so many milliseconds, with an error if there is a code; `hang`: never. */

@@ -1,11 +1,12 @@
 /** The budget bounds retries in every window, and the delays before them are spread. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RetryBudget } from '../../../src/network/resilience/call-policy.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { retryDelayMs, seededRandom } from '../../../src/runtime/io/index.js';
 import { ManualClock } from '../../doubles/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('a quiet client has a reserve, a busy one a tenth of its calls', () => {
   for (const [calls, extras] of [

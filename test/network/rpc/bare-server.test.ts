@@ -1,10 +1,11 @@
 /** Wrong input on `themis/1`: a typed error or a closed socket, and bounded memory. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { greeting, RecordReader, recordKinds } from '../../../src/network/rpc/bare/records.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { type FedSocket, fedListener, opening, record } from './records-by-hand.js';
 import { type FixtureOptions, startFixture } from './rpc-fixture.js';
 

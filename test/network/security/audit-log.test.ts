@@ -1,5 +1,5 @@
 /** The audit log: one line an entry whatever the text, files of bounded size, no silent loss. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { auditing } from '../../../src/network/rpc/index.js';
@@ -9,6 +9,7 @@ import { type AuditEntry, AuditLog } from '../../../src/network/security/index.j
 import { limits } from '../../../src/runtime/config/index.js';
 import { backgroundFilesOver, SystemError } from '../../../src/runtime/io/index.js';
 import { ManualClock, MemoryFileSystem } from '../../doubles/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { nowMs } from './certificates.js';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);

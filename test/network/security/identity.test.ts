@@ -3,7 +3,6 @@ import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { rightOf } from '../../../src/network/rpc/method-rights.js';
@@ -16,6 +15,7 @@ import {
   roles,
 } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
+import * as fc from '../../fixtures/properties.js';
 import { certificateWith, issueFor, node } from './certificates.js';
 
 function mayCall(identity: CertificateIdentity, method: string, right = rightOf(method)): boolean {

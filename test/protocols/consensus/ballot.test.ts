@@ -1,5 +1,5 @@
 /** Ballots: ordered by epoch, then priority, then node; parts come back; bounds are kept. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -11,6 +11,7 @@ import {
   nodeOf,
   priorityMax,
 } from '../../../src/protocols/consensus/ballot.js';
+import * as fc from '../../fixtures/properties.js';
 
 const parts = fc.tuple(
   fc.integer({ min: 1, max: epochMax - 1 }),

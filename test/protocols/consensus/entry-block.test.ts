@@ -2,7 +2,7 @@
  * Blocks of entries: what is framed comes back, parts and joins are of one chain, and no changed
  * bit passes.
  */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -17,6 +17,7 @@ import {
 } from '../../../src/protocols/consensus/entry-block.js';
 import { isThemisError } from '../../../src/runtime/base/index.js';
 import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.js';
+import * as fc from '../../fixtures/properties.js';
 
 const drafts: fc.Arbitrary<EntryDraft[]> = fc.array(
   fc.record({

@@ -1,8 +1,9 @@
 /** What a leader knows of a member: its window, what it has for sure, and when it fell silent. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FollowerProgress } from '../../../src/protocols/consensus/follower-progress.js';
+import * as fc from '../../fixtures/properties.js';
 
 const never = Number.POSITIVE_INFINITY;
 const name = { node: 2, incarnation: 1 };

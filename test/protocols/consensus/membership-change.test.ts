@@ -1,5 +1,5 @@
 /** Which changes of a membership are allowed: one member at a time, and never without a quorum. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type {
@@ -9,6 +9,7 @@ import type {
 } from '../../../src/protocols/consensus/index.js';
 import { memberOf, quorumOf, votersOf } from '../../../src/protocols/consensus/membership.js';
 import { changeOf, type Reachable } from '../../../src/protocols/consensus/membership-change.js';
+import * as fc from '../../fixtures/properties.js';
 
 const all: Reachable = { isReachable: () => true, isCaughtUp: () => true };
 

@@ -1,8 +1,9 @@
 /** Reads: each waits for a round that began behind it; a round is never used again. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ReadIndex } from '../../../src/protocols/consensus/leadership.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('reads that arrive during a round share the next one', () => {
   const reads = new ReadIndex();

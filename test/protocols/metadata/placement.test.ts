@@ -1,5 +1,5 @@
 /** Placement of shards: from any cluster it comes to rest, whole, and spread over zones and nodes. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -11,6 +11,7 @@ import {
 } from '../../../src/protocols/metadata/index.js';
 import { inState } from '../../../src/protocols/metadata/topology.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('splits make so many shards and no more', () => {
   const peers = ['a:1', 'b:1', 'c:1'];

@@ -1,6 +1,5 @@
 /** Replicas against the best spread over zones. A failure prints its seed and its layout. */
 
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { upkeepOf } from '../../../src/cluster/member/directory/directory-upkeep.js';
@@ -14,6 +13,7 @@ import {
   type Topology,
 } from '../../../src/protocols/metadata/index.js';
 import { answersOf, clusterOf, seenBy, withNodes } from '../../cluster/member/failover/views.js';
+import * as fc from '../../fixtures/properties.js';
 import { layouts, leastLosses, lossesOf } from '../../fixtures/zone-layouts.js';
 
 function inZones(topology: Topology, layout: string): Topology {

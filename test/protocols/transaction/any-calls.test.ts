@@ -2,7 +2,7 @@
  * Coordinators and peers are other processes, so a participant must take any sequence of calls:
  * repeated, late, out of order, with reused names and duplicate keys.
  */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { VotingMessage } from '../../../src/protocols/transaction/common/voting-messages.js';
@@ -22,6 +22,7 @@ import { codeOf, isThemisError, ThemisError } from '../../../src/runtime/base/in
 import { setImmediate } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 interface LogWrite {
   readonly operations: readonly CommandOperation[];

@@ -1,5 +1,5 @@
 /** Which keys and ranges belong to a sublevel whose name is in braces. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { slotOf } from '../../../src/protocols/metadata/index.js';
@@ -7,6 +7,7 @@ import { slotOfRange } from '../../../src/protocols/metadata/key-shards.js';
 import { orderKeyOf } from '../../../src/protocols/transaction/common/ordered-keys.js';
 import { isInOrderedSublevel, keyOf } from '../../../src/protocols/transaction/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const { kernel } = loadKernel();
 

@@ -1,5 +1,5 @@
 /** Invariants of scans that are too costly to assert for each entry, checked against a model. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -16,6 +16,7 @@ import { TransactionCursor } from '../../../src/protocols/transaction/transactio
 import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
 import type { KeyRange } from '../../../src/runtime/base/index.js';
 import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const allNames = [...'abcdefgh'];
 const bound = fc.constantFrom('b', 'g').map(keyOf);

@@ -1,11 +1,12 @@
 /** Cursors over the writes of a transaction, against a sorted copy made at their creation. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInRange, keyOf } from '../../../src/protocols/transaction/common/key-span.js';
 import { SortedWrites } from '../../../src/protocols/transaction/sorted-writes.js';
 import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
 import type { KeyRange } from '../../../src/runtime/base/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const names = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\xff'), maxLength: 3 });
 const bound = names.map(keyOf);

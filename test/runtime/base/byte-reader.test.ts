@@ -1,9 +1,10 @@
 /** The reader returns valid fields, refuses all others and never passes its end. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ByteReader, tryRead } from '../../../src/runtime/base/index.js';
 import { hasCode } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 
 const isRefused = hasCode('THEMIS_MESSAGE_INVALID');
 

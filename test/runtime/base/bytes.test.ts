@@ -1,5 +1,5 @@
 /** Bytes: integers there and back, order, and views that share memory. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -13,6 +13,7 @@ import {
   viewOf,
   writeU64,
 } from '../../../src/runtime/base/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('every counter below 2^53 is read as it was written, and as BigInt has it', async () => {
   const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));

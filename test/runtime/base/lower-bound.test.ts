@@ -1,8 +1,9 @@
 /** The binary search agrees with a linear one, also beyond 32 bits. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { lowerBound } from '../../../src/runtime/base/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('it finds the first index that is not before the target, within the range', async () => {
   await fc.assert(

@@ -1,9 +1,9 @@
 /** The collections for the objects of calls: their answers, and what they leave to the collector. */
 import { spawnSync } from 'node:child_process';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ShortLivedMap, ShortLivedSet } from '../../../src/runtime/base/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('a short-lived map answers as a Map does', async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(12)), { minLength: 400, maxLength: 900 });
@@ -16,7 +16,7 @@ test('a short-lived map answers as a Map does', async () => {
     }
     assert.equal([[...own.keys()], [...own.values()]], [[...model.keys()], [...model.values()]]);
   };
-  await fc.assert(fc.property(steps, agrees), { seed: 1, numRuns: 20 });
+  await fc.assert(fc.property(steps, agrees), { numRuns: 20 });
 });
 
 test('an iteration skips what is deleted meanwhile, also after the entries have moved', () => {

@@ -1,8 +1,9 @@
 /** Rounding, against its definition. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { alignUp } from '../../../src/runtime/base/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('rounding up gives the least multiple that is not below, also above 2^32', async () => {
   const step = fc.nat(20).map((power) => 2 ** power);

@@ -1,5 +1,5 @@
 /** Options: each value is checked, each mistake names option, value and range. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../src/runtime/base/index.js';
@@ -10,6 +10,7 @@ import {
   validateOptions,
 } from '../../../src/runtime/config/index.js';
 import { hasCode } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 
 /** The message of the refusal, or the value that was accepted. */
 function attempt(

@@ -4,7 +4,6 @@
  * and results around the expected ones never change.
  */
 
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
@@ -14,6 +13,7 @@ import type { Slab } from '../../../src/runtime/kernel/index.js';
 import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
 import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
 import { testAddon } from '../../fixtures/addon.js';
+import * as fc from '../../fixtures/properties.js';
 import { nativeAddon } from './addon-coders.js';
 
 const slabBytes = 1_500;

@@ -5,7 +5,6 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
@@ -32,6 +31,7 @@ import {
 } from '../../../src/storage/device/fragment.js';
 import { FragmentReader } from '../../../src/storage/device/index.js';
 import { testAddon } from '../../fixtures/addon.js';
+import * as fc from '../../fixtures/properties.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { testIf } from '../../runner/skip.js';
 import { addonFile } from './addon-file.js';
@@ -193,7 +193,7 @@ testReads('a flipped bit anywhere is judged as src/storage/device judges it', as
         reader.close();
         assert.equal([failed.length, kind === 'ok'], [1, false], `byte ${at}, bit ${bit}`);
       }),
-      { seed: 11, numRuns: 300 },
+      { numRuns: 300 },
     );
   });
 });

@@ -1,9 +1,10 @@
 /** Snappy decompression: every kind of element, and no output from malformed input. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
 import { snappyDecompress } from '../../../src/runtime/kernel/snappy.js';
+import * as fc from '../../fixtures/properties.js';
 
 const text = (input: readonly number[], most = 1000) => {
   const output = snappyDecompress(portableKernel, Uint8Array.from(input), most);

@@ -1,8 +1,9 @@
 /** Instruments count exactly what they are told, into their own slots only. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Counter, Gauge, Histogram } from '../../../src/runtime/telemetry/instruments.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('a counter counts into its slot and no other', () => {
   const slots = new Float64Array(3);

@@ -2,11 +2,12 @@
  * Large values as a whole: what is written is read, whatever is lost up to the parity, and never
  * anything else; what is not named is collected, what is needed is kept.
  */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 import {
   type Fixture,
   fixture,

@@ -1,10 +1,11 @@
 /** Streams in: any chunks make the same value, memory stays constant, ends are clean. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 import { fixture, key, put, randomValue, settled, watched } from './blob-fixture.js';
 
 /** One data fragment a stripe and little parity: stripes of 4 MiB, quick to code. */

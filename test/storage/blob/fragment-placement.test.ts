@@ -1,9 +1,10 @@
 /** Placement: distinct usable devices, parity left out first, and loads that are even. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nowhere, placeFragments } from '../../../src/storage/blob/fragment-placement.js';
 import { durableCode } from '../../../src/storage/blob/redundancy.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('fragments lie on distinct usable devices, or there is no placement at all', async () => {
   const numbers = fc.uniqueArray(fc.nat(300), { maxLength: 20 });

@@ -1,5 +1,5 @@
 /** Fragments against the best spread over zones. A failure prints its seed and its layout. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOfCluster } from '../../../src/cluster/replica/values/cluster-code.js';
@@ -9,6 +9,7 @@ import type { FragmentCopy } from '../../../src/storage/blob/fragment-hosts.js';
 import type { Manifest } from '../../../src/storage/blob/manifest.js';
 import { chooseTargets, planValue } from '../../../src/storage/blob/stripe-plan.js';
 import { type StripeDeps, StripeWrite } from '../../../src/storage/blob/stripe-write.js';
+import * as fc from '../../fixtures/properties.js';
 import { layouts, leastLosses, lossesOf } from '../../fixtures/zone-layouts.js';
 
 function codeOf(layout: string) {

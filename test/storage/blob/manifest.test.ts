@@ -1,5 +1,5 @@
 /** Manifests: what goes in comes back, every flipped bit and every cut is noticed, sizes are bounded. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GiB, KiB, MiB } from '../../../src/runtime/base/index.js';
@@ -13,6 +13,7 @@ import {
 } from '../../../src/storage/blob/manifest.js';
 import { layoutOf, stripeCount } from '../../../src/storage/blob/stripe-layout.js';
 import { codeThrown } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 
 function manifestOf(data: number, parity: number, length: number, blob = 2 ** 33 + 5): Manifest {
   const layout = layoutOf({ data, parity }, length);

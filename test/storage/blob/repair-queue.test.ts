@@ -1,10 +1,11 @@
 /** The order of repairs: least redundancy first, then age; what fails waits and blocks nobody. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { RepairQueue } from '../../../src/storage/blob/repair-queue.js';
+import * as fc from '../../fixtures/properties.js';
 
 interface Expected {
   spare: number;

@@ -1,10 +1,11 @@
 /** Room in the slab: disjoint, joined again when freed, first come first served. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { SlabAllocator } from '../../../src/storage/blob/slab-allocator.js';
+import * as fc from '../../fixtures/properties.js';
 
 const page = limits.blockBytes;
 

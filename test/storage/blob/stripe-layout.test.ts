@@ -1,5 +1,5 @@
 /** The layout of stripes: every byte of a value has one place, and ranges find all of theirs. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, KiB, MiB } from '../../../src/runtime/base/index.js';
@@ -16,6 +16,7 @@ import {
   stripeLength,
   stripeRanges,
 } from '../../../src/storage/blob/stripe-layout.js';
+import * as fc from '../../fixtures/properties.js';
 
 const page = limits.blockBytes;
 const codes = fc

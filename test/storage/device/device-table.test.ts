@@ -1,5 +1,5 @@
 /** The table of devices. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf } from '../../../src/runtime/base/index.js';
@@ -11,6 +11,7 @@ import {
 } from '../../../src/storage/device/device-table.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 import { codeThrown } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 import { clusterId, kernel, nodeId } from './device-fixture.js';
 
 const row = fc.record({

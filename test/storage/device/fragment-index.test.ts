@@ -1,10 +1,11 @@
 /** The index in memory, against a Map. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FragmentName } from '../../../src/storage/device/fragment.js';
 import { FragmentIndex, type IndexedFragment } from '../../../src/storage/device/fragment-index.js';
 import { listedFragment, listLength } from '../../../src/storage/device/fragment-list.js';
+import * as fc from '../../fixtures/properties.js';
 
 /** Few names and places, so that they meet. */
 const name = fc.record({

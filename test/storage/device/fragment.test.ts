@@ -1,5 +1,5 @@
 /** The format of a fragment: what is sealed is read, and no flipped bit passes. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf } from '../../../src/runtime/base/index.js';
@@ -15,6 +15,7 @@ import {
   sealedFragment,
   sealFragment,
 } from '../../../src/storage/device/fragment.js';
+import * as fc from '../../fixtures/properties.js';
 import { clusterId, kernel, nonce, sealed } from './device-fixture.js';
 
 const name = { blob: 3 * 2 ** 32 + 7, stripe: 12, number: 5 };

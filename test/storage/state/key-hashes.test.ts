@@ -1,8 +1,9 @@
 /** A multiset of hashes against a Map, colliding slots, removals and new layouts included. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeyHashes } from '../../../src/storage/state/apply/blob-registry.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('what was added and not removed is there, as often as it was added', async () => {
   // Few distinct hashes that differ in high bits only, so that slots collide.

@@ -1,12 +1,12 @@
 /** The passes that compact deleted keys out of the tables. */
 import * as fs from 'node:fs';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { nodeFileSystem } from '../../../src/runtime/io/index.js';
 import { type KeyValueStore, levelStores } from '../../../src/storage/state/index.js';
 import { testAddon } from '../../fixtures/addon.js';
+import * as fc from '../../fixtures/properties.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 

@@ -5,7 +5,6 @@
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
@@ -20,7 +19,7 @@ import { answer } from '../../../src/storage/state/kv/query-memory.js';
 import { checkState, tableDeps, tablesIn } from '../../../src/storage/tables/index.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { testAddon, testKernel } from '../../fixtures/addon.js';
-import { withErrorInReport } from '../../fixtures/properties.js';
+import * as fc from '../../fixtures/properties.js';
 import { editOf, type Table, type Write, writeFolder } from './leveldb-folder-bytes.js';
 import { fragment } from './leveldb-log-bytes.js';
 
@@ -148,7 +147,7 @@ for (const [name, kernel] of Object.entries(bindings)) {
         fs.rmSync(folder, { recursive: true });
       }
     });
-    await fc.assert(property, { numRuns: 25, endOnFailure: true, ...withErrorInReport });
+    await fc.assert(property, { numRuns: 25, endOnFailure: true });
   });
 }
 

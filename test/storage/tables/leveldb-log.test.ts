@@ -1,5 +1,5 @@
 /** LevelDB's log format, from logs made here byte by byte. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -8,6 +8,7 @@ import {
   unmaskCrc,
 } from '../../../src/storage/tables/leveldb-log.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { tableKernel } from '../wal/table-kernel.js';
 import { blockBytes, fragment, logOf, mask } from './leveldb-log-bytes.js';
 

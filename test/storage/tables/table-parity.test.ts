@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
@@ -15,6 +14,7 @@ import {
   tableFiles,
 } from '../../../src/storage/tables/index.js';
 import { testAddon } from '../../fixtures/addon.js';
+import * as fc from '../../fixtures/properties.js';
 import {
   changeFile,
   pageBytes,

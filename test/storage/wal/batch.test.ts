@@ -1,5 +1,5 @@
 /** Batches: sealing and opening are inverse, no sector is zero, damage is found. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf } from '../../../src/runtime/base/index.js';
@@ -19,6 +19,7 @@ import {
 import { BatchChecker } from '../../../src/storage/wal/batch-checker.js';
 import { fillRecord, LogRecord } from '../../../src/storage/wal/log-record.js';
 import { SegmentWindow } from '../../../src/storage/wal/segment-window.js';
+import * as fc from '../../fixtures/properties.js';
 import { kernel, layOut, type NamedRecord, run, sealBatch } from './log-fixture.js';
 import { tableKernel } from './table-kernel.js';
 

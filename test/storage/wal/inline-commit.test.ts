@@ -6,11 +6,9 @@ import { codeOf, KiB } from '../../../src/runtime/base/index.js';
 import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
 import { type SyncMode, syncModes } from '../../../src/storage/wal/sync-mode.js';
 import type { FaultRule, MemoryFileSystem } from '../../doubles/index.js';
-import { randomSeed } from '../../fixtures/test-seed.js';
+import { testSeed as seed } from '../../fixtures/test-seed.js';
 import { LentLog } from './lent-log.js';
 import { assertContents, recover } from './log-fixture.js';
-
-const seed = randomSeed();
 
 /** Mostly lone records, between everything else that moves the end of a log. */
 async function work(it: LentLog, random: RandomStream, steps: number): Promise<void> {

@@ -1,6 +1,5 @@
 /** The loop: batches and their caps, the end of the ring, a full disk, and failure. */
 
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../src/runtime/base/index.js';
@@ -9,6 +8,7 @@ import { spaceLevels } from '../../../src/storage/wal/index.js';
 import { recordHeaderBytes } from '../../../src/storage/wal/record.js';
 import { logPhases } from '../../../src/storage/wal/ring.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { assertContents, folder, namesOf, recover } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';
 

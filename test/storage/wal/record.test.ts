@@ -1,5 +1,5 @@
 /** Records: layout, sizes and the chain. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -9,6 +9,7 @@ import {
   recordHeaderBytes,
   writeRecordHeader,
 } from '../../../src/storage/wal/record.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('a record takes its header, its payload and padding to 8 bytes', () => {
   assert.is(recordBytes(0), 48);

@@ -1,5 +1,5 @@
 /** The ring: what a producer writes, a reader finds, in order, whatever wraps. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
@@ -7,6 +7,7 @@ import { loadDiscard } from '../../../src/runtime/kernel/index.js';
 import { recordBytes, recordHeaderBytes, recordOffsets } from '../../../src/storage/wal/record.js';
 import { RingReader, RingWriter, unitsBetween } from '../../../src/storage/wal/ring.js';
 import { hasAddon } from '../../fixtures/addon.js';
+import * as fc from '../../fixtures/properties.js';
 import { testIf } from '../../runner/skip.js';
 
 function writeLength(memory: Uint8Array, payloadAt: number, length: number, mark: number): void {

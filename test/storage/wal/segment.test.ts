@@ -1,5 +1,5 @@
 /** Segment headers, names and tags. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf } from '../../../src/runtime/base/index.js';
@@ -11,6 +11,7 @@ import {
   segmentSequence,
   segmentTag,
 } from '../../../src/storage/wal/segment.js';
+import * as fc from '../../fixtures/properties.js';
 import { identity, kernel } from './log-fixture.js';
 
 const header = {

@@ -1,10 +1,11 @@
 /** Entries inside a chunk: found exactly, or refused. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { writeU64 } from '../../../src/runtime/base/index.js';
 import { hashEntries, indexEntries, versionAt } from '../../../src/storage/wal/snapshot-chunk.js';
 import { StateHash } from '../../../src/storage/wal/state-hash.js';
+import * as fc from '../../fixtures/properties.js';
 import { tableKernel } from './table-kernel.js';
 
 type Pair = readonly [Uint8Array, Uint8Array, number];

@@ -1,5 +1,5 @@
 /** Writing snapshots: what is written is read, and a crash at any call leaves all or nothing. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
@@ -12,6 +12,7 @@ import {
 import { SnapshotWriter } from '../../../src/storage/wal/snapshot-writer.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
 import { hasCode } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 import {
   dir,
   emptyFolder,

@@ -1,8 +1,9 @@
 /** The state hash: order does not matter, everything else does. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { StateHash } from '../../../src/storage/wal/state-hash.js';
+import * as fc from '../../fixtures/properties.js';
 
 type Row = readonly [number, number, number, number, number];
 

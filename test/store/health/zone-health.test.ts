@@ -1,5 +1,5 @@
 /** Critical zones against the loss of each zone in turn. A failure prints its seed and layout. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { criticalZones } from '../../../src/runtime/base/index.js';
@@ -7,6 +7,7 @@ import type { Manifest } from '../../../src/storage/blob/index.js';
 import { PlacementTally } from '../../../src/storage/blob/placement-tally.js';
 import type { NodeReport, ReportedNode } from '../../../src/store/contract/index.js';
 import { judge } from '../../../src/store/health/index.js';
+import * as fc from '../../fixtures/properties.js';
 import { layouts } from '../../fixtures/zone-layouts.js';
 
 interface Cluster {

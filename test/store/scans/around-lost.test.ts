@@ -1,6 +1,5 @@
 /** A cursor around lost ranges returns each sound key once, and reports all other keys. */
 import assert from 'node:assert/strict';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import {
   intervalFrom,
@@ -10,6 +9,7 @@ import {
 } from '../../../src/runtime/base/index.js';
 import { pagesOf, rangeDamaged, type StoreCursor } from '../../../src/storage/state/index.js';
 import { AroundLost } from '../../../src/store/scans/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const numbers = Array.from({ length: 30 }, (_, at) => at);
 const key = (at: number) => Buffer.of(at);

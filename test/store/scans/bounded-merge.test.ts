@@ -1,11 +1,12 @@
 /** Scans of several shards within the memory that a node has for them. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { KeyRange } from '../../../src/runtime/base/index.js';
 import { KiB, MiB } from '../../../src/runtime/base/index.js';
 import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';
 import { BoundedMerge, ScanMemory } from '../../../src/store/scans/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const value = Buffer.alloc(200 * KiB);
 const keys = Array.from({ length: 12 }, (_, at) => 2 * at);

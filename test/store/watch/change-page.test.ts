@@ -1,5 +1,5 @@
 /** A page has the commands that write a key of its range, also after a trip to another thread. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInRange, nameOf } from '../../../src/protocols/transaction/index.js';
@@ -10,6 +10,7 @@ import {
   packPage,
   unpackPage,
 } from '../../../src/store/watch/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const key = fc.uint8Array({ maxLength: 2, max: 2 });
 const range = fc.record({ gt: key, gte: key, lt: key, lte: key }, { requiredKeys: [] });

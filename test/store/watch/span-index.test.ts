@@ -1,8 +1,9 @@
 /** The index of spans agrees with a list of them. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SpanIndex } from '../../../src/store/watch/index.js';
+import * as fc from '../../fixtures/properties.js';
 
 const name = fc.string({ unit: fc.constantFrom('\u0000', 'a', 'b', '\u00ff'), maxLength: 3 });
 const spans = fc.array(fc.record({ low: name, high: fc.option(name), isRemoved: fc.boolean() }), {

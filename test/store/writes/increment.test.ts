@@ -1,9 +1,9 @@
 /** The digits of a counter, against their grammar. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { counterValue } from '../../../src/store/writes/increment.js';
-import { randomSeed } from '../../fixtures/test-seed.js';
+import * as fc from '../../fixtures/properties.js';
 
 function expectedOf(text: string): unknown {
   if (text.length > 22 || !/^(?:0|-?[1-9]\d*)$/.test(text)) return 'not-integer';
@@ -22,7 +22,7 @@ test('a counter is a safe integer as String writes it', async () => {
   const property = fc.property(texts, (text) => {
     assert.is(counterValue(Buffer.from(text)), expectedOf(text));
   });
-  await fc.assert(property, { numRuns: 5_000, seed: randomSeed() });
+  await fc.assert(property, { numRuns: 5_000 });
 });
 
 test.run();

@@ -1,9 +1,10 @@
 /** The latch table against a list that is searched in full. fast-check prints the seed. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { type Latch, Latches } from '../../../src/store/writes/latches.js';
+import * as fc from '../../fixtures/properties.js';
 
 const keyOf = (number: number) => Uint8Array.of(number);
 const key = fc.nat(3);

@@ -1,9 +1,10 @@
 /** Bars. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bar, gauge, renderBars } from '../../../src/tools/cli/text/chart.js';
 import { textWidth } from '../../../src/tools/cli/text/text-width.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('a bar has eight steps a column', () => {
   assert.is(bar(8, 8, 4), '████');

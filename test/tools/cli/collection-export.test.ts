@@ -1,8 +1,8 @@
 /** An export as CSV is safe in a spreadsheet, and an import reads it back whole. */
 import { deepStrictEqual } from 'node:assert';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import * as fc from '../../fixtures/properties.js';
 import '../../../src/index.js';
 import { Machine } from './in-process.js';
 

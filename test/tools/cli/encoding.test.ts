@@ -1,9 +1,10 @@
 /** Bytes as text and back. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { decodeText, encodeBytes, textEncodings } from '../../../src/tools/cli/common/encoding.js';
 import { codeThrown } from '../../fixtures/failures.js';
+import * as fc from '../../fixtures/properties.js';
 
 test('what is encoded decodes to the same bytes, in whatever encoding was used', async () => {
   await fc.assert(

@@ -1,8 +1,9 @@
 /** Stored text cannot steer the terminal or forge a line, whichever command prints it. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { escapedText } from '../../../src/tools/cli/text/escapes.js';
+import * as fc from '../../fixtures/properties.js';
 import { Machine } from './in-process.js';
 
 const hostile = 'a\u001b[2J\u001b[31m\u009b2J\r\u202e\nforged';

@@ -1,10 +1,11 @@
 /** The readers of imports find each record and its line, however the input is cut into chunks. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { textLines } from '../../../src/tools/cli/backup/text-lines.js';
 import { csvRows, type Quoting } from '../../../src/tools/cli/collection/input/csv-rows.js';
 import { jsonTexts } from '../../../src/tools/cli/collection/input/json-texts.js';
+import * as fc from '../../fixtures/properties.js';
 
 const cuts = fc.array(fc.integer({ min: 1, max: 9 }));
 const lineOf = (before: string) => before.split(/\r\n?|\n/).length;

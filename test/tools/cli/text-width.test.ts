@@ -1,10 +1,10 @@
 /** Widths, cutting, escaping. */
 
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { renderTable } from '../../../src/tools/cli/text/table.js';
 import { fit, pad, printable, textWidth, wrap } from '../../../src/tools/cli/text/text-width.js';
+import * as fc from '../../fixtures/properties.js';
 
 const red = '\u001b[31mred\u001b[39m';
 

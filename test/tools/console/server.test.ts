@@ -1,7 +1,6 @@
 /** The console's server: its guards, the key browser, and plans before actions. */
 // real-time: it serves on a socket
 import { execFileSync } from 'node:child_process';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { applicationView, type Themis } from '../../../src/api/database/index.js';
@@ -14,6 +13,7 @@ import { rangeOfWords } from '../../../src/tools/cli/collection/records.js';
 import { type ConsoleTarget, serveConsole } from '../../../src/tools/console/index.js';
 import type { ConsoleAction } from '../../../src/tools/console/model.js';
 import { clusterForecast } from '../../../src/tools/console/server/cluster-forecasts.js';
+import * as fc from '../../fixtures/properties.js';
 import { Machine } from '../cli/in-process.js';
 import { PageClient, type Sent } from './page-client.js';
 import { stockShop } from './shop.js';

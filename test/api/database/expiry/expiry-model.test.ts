@@ -8,10 +8,8 @@ import * as assert from 'uvu/assert';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
 import { type Machine, newMachine, powerCut } from '../../../crash/memory-machine.js';
 import { FaultyFileSystem, ManualClock } from '../../../doubles/index.js';
-import { randomSeed } from '../../../fixtures/test-seed.js';
+import { testSeed as seed } from '../../../fixtures/test-seed.js';
 import { keysOnDisk, openWorld, pass, type World } from './expiry-world.js';
-
-const seed = randomSeed();
 
 interface Timed {
   readonly value: string;

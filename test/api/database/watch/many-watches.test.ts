@@ -1,10 +1,10 @@
 /** Watches that share the reader of a log, while they read at different speeds. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Watch } from '../../../../src/api/database/watch.js';
 import { GiB, KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { withErrorInReport } from '../../../fixtures/properties.js';
+import * as fc from '../../../fixtures/properties.js';
 import { openWorld, pass } from '../expiry/expiry-world.js';
 
 const options = { inlineBytesMax: 64 * KiB, segmentBytes: MiB, snapshotLogBytes: GiB };
@@ -87,7 +87,6 @@ test('each gets the commits of its range once, also when it resumes at its posit
   await fc.assert(property, {
     numRuns: 12,
     examples: [[besideEmptyRange]],
-    ...withErrorInReport,
   });
 });
 

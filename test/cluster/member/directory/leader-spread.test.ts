@@ -1,5 +1,5 @@
 /** Leaders are gathered, or spread while a node is busy, and then left alone. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -8,6 +8,7 @@ import {
 } from '../../../../src/cluster/member/directory/leader-spread.js';
 import { LoopLoad } from '../../../../src/cluster/member/loop-load.js';
 import { limits } from '../../../../src/runtime/config/index.js';
+import * as fc from '../../../fixtures/properties.js';
 
 /** Which shards each node leads. */
 type Leads = Record<number, number[]>;

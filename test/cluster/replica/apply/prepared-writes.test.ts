@@ -1,6 +1,5 @@
 /** Short commands: whatever a leader omits, followers and readers of the log get the whole. */
 
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GroupChanges } from '../../../../src/cluster/replica/apply/group-changes.js';
@@ -35,6 +34,7 @@ import { checkCommand } from '../../../../src/storage/state/records/command.js';
 import { dataRange } from '../../../../src/store/backup/restore-source.js';
 import { addEntries } from '../../../../src/store/core/index.js';
 import { ChangePageBuilder, changesGone, commandsIn } from '../../../../src/store/watch/index.js';
+import * as fc from '../../../fixtures/properties.js';
 
 const always: ShorteningRules = { isAllowed: true, loggedBytes: () => 0, reachBytes: 0 };
 const long = limits.referencedBytesMin;

@@ -1,5 +1,5 @@
 /** The leaders of several shards even out the nodes, and rest. A failure prints its seed. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FragmentBalance } from '../../../../src/cluster/replica/values/fragment-balance.js';
@@ -7,6 +7,7 @@ import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { fragmentStride, type Manifest } from '../../../../src/storage/blob/index.js';
 import { planStripe } from '../../../../src/storage/blob/stripe-plan.js';
+import * as fc from '../../../fixtures/properties.js';
 import { layouts, lossesOf } from '../../../fixtures/zone-layouts.js';
 
 interface Value {

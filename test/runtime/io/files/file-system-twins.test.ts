@@ -1,5 +1,5 @@
 /** The memory twin and the machine's file system answer the same to any sequence of calls. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../../src/runtime/base/index.js';
@@ -9,6 +9,7 @@ import {
   nodeFileSystem,
 } from '../../../../src/runtime/io/index.js';
 import { MemoryFileSystem } from '../../../doubles/index.js';
+import * as fc from '../../../fixtures/properties.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 const names = ['a', 'b', 'd', 'd/x', 'd/y', 'd/e', 'd/e/z', 'b/q'] as const;

@@ -1,9 +1,10 @@
 /** Which names a power cut may leave. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
 import { MemoryFileSystem } from '../../../doubles/index.js';
+import * as fc from '../../../fixtures/properties.js';
 
 function put(files: FileSystem, path: string, byte: number): void {
   const handle = files.open(path, { access: 'read-write', create: true });

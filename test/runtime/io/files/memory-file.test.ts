@@ -1,10 +1,11 @@
 /** Which contents and lengths a power cut may leave. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
 import { type CrashChoice, MemoryFileSystem } from '../../../doubles/index.js';
 import { MemoryFile } from '../../../doubles/memory-file.js';
+import * as fc from '../../../fixtures/properties.js';
 
 const sectorBytes = 512;
 /** Coprime to every block size, so that all offsets in a sector come up. */

@@ -1,5 +1,5 @@
 /** The whole state against its model: commits, snapshots, reads at versions, pruning, crashes. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { KeyRange } from '../../../../src/runtime/base/index.js';
@@ -15,6 +15,7 @@ import {
 import { currentExpiry } from '../../../../src/storage/state/records/state-record.js';
 import { MemoryStores } from '../../../doubles/index.js';
 import { hasCode } from '../../../fixtures/failures.js';
+import * as fc from '../../../fixtures/properties.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import type { Change } from '../commands.js';
 import { StateUnderTest } from '../state-under-test.js';

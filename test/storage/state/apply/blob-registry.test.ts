@@ -1,9 +1,10 @@
 /** The registry: exactly the blobs that some reader can reach, whatever is written and closed. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../../src/runtime/base/index.js';
 import { MemoryStores } from '../../../doubles/index.js';
+import * as fc from '../../../fixtures/properties.js';
 import { blobPut } from '../commands.js';
 import { StateUnderTest } from '../state-under-test.js';
 

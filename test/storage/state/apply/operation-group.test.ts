@@ -1,9 +1,10 @@
 /** The order of a group is that of its keys, and of their versions within a key. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { compareBytes } from '../../../../src/runtime/base/index.js';
 import { OperationGroup } from '../../../../src/storage/state/apply/operation-group.js';
+import * as fc from '../../../fixtures/properties.js';
 import { commandOf, writeCommand } from '../commands.js';
 
 /** Keys that share prefixes, end in zeros, and repeat: where a sort by four bytes must be fixed. */

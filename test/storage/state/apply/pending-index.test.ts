@@ -1,10 +1,11 @@
 /** The pending index against a plain list, through growth, wrap-around and collisions. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hashBytes } from '../../../../src/storage/state/apply/pending-index.js';
 import { PendingIndex } from '../../../../src/storage/state/index.js';
 import { hasCode } from '../../../fixtures/failures.js';
+import * as fc from '../../../fixtures/properties.js';
 import { writeCommand } from '../commands.js';
 
 const operationStep = 32;

@@ -1,5 +1,5 @@
 /** The cache of records against a map of what is newest, through growth, wrap-around and collisions. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../../src/runtime/base/index.js';
@@ -7,6 +7,7 @@ import { portableKernel } from '../../../../src/runtime/kernel/index.js';
 import { RecordCache } from '../../../../src/storage/state/cache/record-cache.js';
 import { BlobReference } from '../../../../src/storage/state/index.js';
 import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.js';
+import * as fc from '../../../fixtures/properties.js';
 import { writeCommand } from '../commands.js';
 
 const keys = 24;

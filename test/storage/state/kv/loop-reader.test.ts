@@ -5,7 +5,6 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../../src/index.js';
@@ -26,6 +25,7 @@ import {
 } from '../../../../src/storage/state/read/range-slices.js';
 import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.js';
 import { testAddon } from '../../../fixtures/addon.js';
+import * as fc from '../../../fixtures/properties.js';
 import { wreckTable } from '../../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 

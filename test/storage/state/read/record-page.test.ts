@@ -1,5 +1,5 @@
 /** A page of records serves no byte that its checksums do not cover, and decodes as Node does. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../../src/runtime/base/index.js';
@@ -11,6 +11,7 @@ import {
 import { RecordPage } from '../../../../src/storage/state/read/record-page.js';
 import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
 import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.js';
+import * as fc from '../../../fixtures/properties.js';
 
 const { kernel } = loadKernel({});
 

@@ -1,11 +1,12 @@
 /** Cursors: seeking among current and history records. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { KeyRange } from '../../../../src/runtime/base/index.js';
 import { compareBytes } from '../../../../src/runtime/base/index.js';
 import { MemoryStores } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
+import * as fc from '../../../fixtures/properties.js';
 import { StateUnderTest } from '../state-under-test.js';
 
 const keyTable = ['', '00', '0000', '61', '6100', '61ff', 'fe', 'fe61', 'ff', 'ff68'];

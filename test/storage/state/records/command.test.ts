@@ -1,5 +1,5 @@
 /** Commands: what is written is walked again, and nothing malformed is. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -17,6 +17,7 @@ import {
   operationValue,
   operationValueBytes,
 } from '../../../../src/storage/state/records/command.js';
+import * as fc from '../../../fixtures/properties.js';
 import { blobPut, type Change, commandOf, writeCommand } from '../commands.js';
 
 const plain = { noNullPrototype: true } as const;

@@ -1,10 +1,11 @@
 /** Live snapshots: what the state thread sees of what the main loop holds. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LiveSnapshots } from '../../../../src/storage/state/index.js';
 import { someVersionIn } from '../../../../src/storage/state/records/live-snapshots.js';
 import { hasCode } from '../../../fixtures/failures.js';
+import * as fc from '../../../fixtures/properties.js';
 
 test('another view of the memory sees the held versions, sorted and once each', async () => {
   await fc.assert(

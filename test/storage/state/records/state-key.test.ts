@@ -1,5 +1,5 @@
 /** Stored keys keep the order of user keys and give them back. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { compareBytes } from '../../../../src/runtime/base/index.js';
@@ -15,6 +15,7 @@ import {
   versionsKey,
   versionsRange,
 } from '../../../../src/storage/state/records/state-key.js';
+import * as fc from '../../../fixtures/properties.js';
 
 /** Short keys out of the bytes that escaping cares about, so that prefixes and ties are common. */
 const keys = fc

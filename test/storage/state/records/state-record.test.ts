@@ -1,5 +1,5 @@
 /** Records of the state: what is encoded comes back, and every damaged byte is noticed. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../../src/runtime/base/index.js';
@@ -25,6 +25,7 @@ import {
   valueKinds,
 } from '../../../../src/storage/state/records/state-record.js';
 import { BlobReference } from '../../../../src/storage/state/records/stored-value.js';
+import * as fc from '../../../fixtures/properties.js';
 
 const version = 2 ** 52 + 7;
 const span = { version, until: version + 1, isBlob: false };

@@ -1,6 +1,5 @@
 /** The write path: order, backpressure and its bounds, and that every writer hears exactly once. */
 
-import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/runtime/base/index.js';
@@ -9,6 +8,7 @@ import type { PendingIndex } from '../../../../src/storage/state/index.js';
 import { Committer } from '../../../../src/store/core/commit/committer.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 import { codeOfFailure, codeThrown } from '../../../fixtures/failures.js';
+import * as fc from '../../../fixtures/properties.js';
 import { LogInMemory, memoryBytes } from '../log-in-memory.js';
 
 interface World {

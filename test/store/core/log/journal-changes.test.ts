@@ -1,5 +1,5 @@
 /** Changes from a node's log: only committed entries, from retired segments too. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { blockOf, entryKinds, logStart } from '../../../../src/protocols/consensus/entry-block.js';
@@ -18,6 +18,7 @@ import type { LogWriter } from '../../../../src/storage/wal/index.js';
 import { readJournalChanges } from '../../../../src/store/core/log/journal-changes.js';
 import { commitsOf } from '../../../../src/store/watch/index.js';
 import { FaultyFileSystem, type FileCall, type MemoryFileSystem } from '../../../doubles/index.js';
+import * as fc from '../../../fixtures/properties.js';
 import {
   append,
   dir,

@@ -13,11 +13,9 @@ import type {
   KeyValueOperation,
   KeyValueOutput,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { randomSeed } from '../../../fixtures/test-seed.js';
+import { testSeed as seed } from '../../../fixtures/test-seed.js';
 import { isLinearizableByDefinition } from './brute-force.js';
 import { assertExplains } from './replay.js';
-
-const seed = randomSeed();
 
 interface Done {
   readonly input: KeyValueInput;

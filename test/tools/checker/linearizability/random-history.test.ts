@@ -8,13 +8,12 @@ import * as assert from 'uvu/assert';
 import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
 import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
-import { randomSeed } from '../../../fixtures/test-seed.js';
+import { testSeed as seed } from '../../../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../verdicts.js';
 import { plants } from './planted-violations.js';
 import { type HistoryShape, RandomHistory } from './random-history.js';
 import { assertExplains } from './replay.js';
 
-const seed = randomSeed();
 const random = seededRandom(seed);
 
 const mixes: readonly HistoryShape['mix'][] = [

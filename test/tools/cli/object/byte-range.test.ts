@@ -1,9 +1,10 @@
 /** Ranges as HTTP has them. */
-import * as fc from 'fast-check';
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../../src/runtime/base/index.js';
 import { byteSpan } from '../../../../src/tools/cli/object/byte-range.js';
+import * as fc from '../../../fixtures/properties.js';
 
 test('both ends count, and what is behind the end is cut', () => {
   const cases: [string, number, [number, number]][] = [
