@@ -9,7 +9,7 @@
  * Contents are two parallel sorted arrays that are immutable once an iterator or a durable copy
  * refers to them: the next write copies them first.
  */
-import { assert, compareBytes, ThemisError } from '../../src/runtime/base/index.js';
+import { assert, compareBytes, smallBytes, ThemisError } from '../../src/runtime/base/index.js';
 import type { KeyRange } from '../../src/runtime/base/key-interval.js';
 import type { Kernel } from '../../src/runtime/kernel/index.js';
 import type {
@@ -414,15 +414,22 @@ class MemoryStore implements KeyValueStore {
   }
 }
 
+/** Outside of V8's heap: Node.js 26 can abort when it compares an array there (nodejs/node#66870). */
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = smallBytes(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
 class MemoryBatch implements KeyValueBatch {
   readonly operations: Operation[] = [];
 
   put(key: Uint8Array, value: Uint8Array): void {
-    this.operations.push({ key: Uint8Array.from(key), value: Uint8Array.from(value) });
+    this.operations.push({ key: copyOf(key), value: Uint8Array.from(value) });
   }
 
   delete(key: Uint8Array): void {
-    this.operations.push({ key: Uint8Array.from(key), value: null });
+    this.operations.push({ key: copyOf(key), value: null });
   }
 
   clear(): void {

@@ -1,5 +1,6 @@
 /** Bytes: integers there and back, order, and views that share memory. */
 
+import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
@@ -93,6 +94,24 @@ test('a copy into shared memory equals that of `set`, at any length and alignmen
   });
   await fc.assert(property);
   assert.throws(() => copyShared(new Uint8Array(1_000), 1, new Uint8Array(1_000)));
+});
+
+test('compiled code joins a concatenated string before Node.js encodes it', () => {
+  const bytes = new URL('../../../src/runtime/base/bytes.js', import.meta.url);
+  const program = `
+    const { utf8Bytes } = await import('${bytes}');
+    const from = Buffer.from;
+    let unjoined = 0;
+    Buffer.from = (string) => (%StringIsFlat(string) || unjoined++, from(string));
+    %PrepareFunctionForOptimization(utf8Bytes);
+    for (let at = 0; at < 100; at++) {
+      if (at === 50) %OptimizeFunctionOnNextCall(utf8Bytes);
+      utf8Bytes('a'.repeat(100) + at);
+    }
+    console.log(unjoined);`;
+  const words = ['--allow-natives-syntax', '--input-type=module', '--eval', program];
+  const { stdout, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' });
+  assert.is(stdout, '0\n', stderr);
 });
 
 test.run();
