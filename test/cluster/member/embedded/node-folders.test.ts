@@ -7,7 +7,7 @@ import {
   readCluster,
   writeCluster,
 } from '../../../../src/cluster/member/stopped/cluster-folder.js';
-import { shardFolder } from '../../../../src/cluster/replica/index.js';
+import { readNodeFile, shardFolder } from '../../../../src/cluster/replica/index.js';
 import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
 import {
   keepProcessAlive,
@@ -18,6 +18,7 @@ import {
 } from '../../../../src/runtime/io/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import { floorOf, versionFloorKey } from '../../../../src/storage/state/index.js';
+import { migrateReplicas } from '../../../../src/store/core/folder/migrations.js';
 import { openFolder } from '../../../../src/store/core/index.js';
 import { writeText } from '../../../../src/tools/cli/object/target-file.js';
 import { toFormat1 } from '../../../crash/old-formats.js';
@@ -391,6 +392,20 @@ test('incarnations that format 1 used up are not given again', async () => {
     assert.is((await rejoins(store)).length, count);
     await store.close();
   }
+});
+
+test('a node of format 1 that returns later learns of them, too', async () => {
+  const disk = copyOf(await closed);
+  const ports = { fileSystem: disk.fileSystem, kernel };
+  const manifest = { ...must(readCluster(ports, '/cluster'), 'closed'), incarnations: [1, 3, 1] };
+  toFormat1(disk);
+  // As the first open leaves the file.
+  writeCluster(ports, '/cluster', manifest);
+  await migrateReplicas({ ...ports, lock: async () => async () => undefined }, '/cluster');
+  const start = readNodeFile(ports, nodeFolder('/cluster', 3))?.starts.find(
+    ({ node }) => node === 2,
+  );
+  assert.is(start?.incarnation, 2);
 });
 
 test('a majority without logs is refused where it has large values, which stay', async () => {
