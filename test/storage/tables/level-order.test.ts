@@ -5,6 +5,7 @@
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
+import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
@@ -271,10 +272,11 @@ testAddon(
 
 test('classic-level: a write in the log outranks a stale key of the tables', async () => {
   const folder = staleFolder();
-  let store = await open(folder, undefined);
-  await write(store, 'c', 'newest');
-  await store.close();
-  store = await open(folder, 'portable');
+  // As a release whose addon still wrote LevelDB's log leaves the folder.
+  const earlier = new ClassicLevel(folder);
+  await earlier.put('c', 'newest');
+  await earlier.close();
+  const store = await open(folder, 'portable');
   await compare(store, new Map(keys.map((one) => [one, one === 'c' ? 'newest' : 'new'])));
   await store.close();
 });
