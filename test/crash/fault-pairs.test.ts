@@ -6,7 +6,7 @@ import { type Fault, runCases } from './fault-pairs.js';
 
 const sample: [Fault[], RegExp][] = [
   [['lower damaged', 'log damaged'], /whole/],
-  [['lower damaged', 'upper damaged'], /: \d\d of 700 keys in doubt/],
+  [['lower damaged', 'upper damaged'], /: 1?\d\d of 700 keys in doubt/],
   [['lower unreadable', 'upper unreadable'], /keys in doubt/],
   [['manifest unreadable', 'description unreadable'], /refused/],
 ];

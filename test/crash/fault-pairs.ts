@@ -15,7 +15,7 @@ import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../src/index.js';
-import { codeOf, KiB, MiB, messageOf, must } from '../../src/runtime/base/index.js';
+import { codeOf, KiB, latin1, MiB, messageOf, must } from '../../src/runtime/base/index.js';
 import { nodeFileSystem } from '../../src/runtime/io/index.js';
 import { portableKernel } from '../../src/runtime/kernel/index.js';
 import { tableName, tablesIn } from '../../src/storage/tables/index.js';
@@ -97,6 +97,15 @@ export interface SoundStore {
  * `own` is a later table. The log begins after the first records, and `log` is after the snapshot.
  */
 export async function soundStore(): Promise<SoundStore> {
+  for (let tries = 0; tries < 20; tries++) {
+    const { folder, rounds } = await writeRounds();
+    const files = filesOf(folder);
+    if (files !== null) return { folder, rounds, files };
+  }
+  throw new Error('LevelDB has always compacted the table of the second round.');
+}
+
+async function writeRounds(): Promise<Omit<SoundStore, 'files'>> {
   const folder = join(temporaryFolder(), 'store');
   const db = await open(folder, options);
   const rounds: (string | undefined)[][] = [];
@@ -124,10 +133,11 @@ export async function soundStore(): Promise<SoundStore> {
   await db.takeSnapshot();
   await write((number) => number >= 300 && number % 2 === 0);
   await db.close();
-  return { folder, rounds, files: filesOf(folder) };
+  return { folder, rounds };
 }
 
-function filesOf(folder: string): SoundStore['files'] {
+/** Null if LevelDB's thread has rewritten the table of the second round. */
+function filesOf(folder: string): SoundStore['files'] | null {
   const named = (path: string, part: string) =>
     readdirSync(join(folder, path))
       .filter((name) => name.includes(part))
@@ -139,9 +149,12 @@ function filesOf(folder: string): SoundStore['files'] {
     .toSorted((a, b) => a.number - b.number)
     .map((one) => `state/${tableName(one)}`);
   const shared = tables.filter((path) => statSync(join(folder, path)).nlink > 1);
+  const second = live.find(({ first }) => latin1(first) === keyAt(501));
+  const upper = shared.find((path) => second !== undefined && path.endsWith(tableName(second)));
+  if (upper === undefined) return null;
   return {
     lower: must(shared[1], 'a table of the first round'),
-    upper: must(shared.at(-1), 'a table of the second round'),
+    upper,
     own: must(
       tables.find((path) => !shared.includes(path)),
       'a table of the third round',
