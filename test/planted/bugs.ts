@@ -241,7 +241,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     file: 'src/storage/wal/log-loop.js',
     find: `this.fail();
             throw error;`,
-    replace: `this.#publish(this.#published);
+    replace: `this.#publish(this.#published());
             this.fail();
             throw error;`,
     test: faults,
