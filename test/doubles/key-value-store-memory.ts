@@ -414,7 +414,7 @@ class MemoryStore implements KeyValueStore {
   }
 }
 
-/** Outside of V8's heap: Node.js 26 can abort when it compares an array there (nodejs/node#66870). */
+/** Outside of V8's heap: Node.js 26 can abort when it compares an array that lies there. */
 function copyOf(bytes: Uint8Array): Uint8Array {
   const copy = smallBytes(bytes.length);
   copy.set(bytes);

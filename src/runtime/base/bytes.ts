@@ -33,7 +33,7 @@ const loopCharactersMax = 32;
 /** The UTF-8 bytes of a string. Throws THEMIS_CONFIG_INVALID if it has no such bytes. */
 export function utf8Bytes(string: string): Buffer {
   // Reading a character makes V8 join a concatenated string. Node.js 26 can abort if `Buffer.from`
-  // has to do that, and garbage is collected meanwhile (nodejs/node#66870).
+  // has to do that, and garbage is collected meanwhile: "Lazy deopt after a fast API call".
   if (string.charCodeAt(0) > 0x7f || string.length > loopCharactersMax) return checkedUtf8(string);
   const bytes = Buffer.allocUnsafe(string.length);
   for (let at = 0; at < string.length; at++) {
