@@ -25,6 +25,7 @@ export const releases = [
   { name: '0.3.0', commit: 'c04613983d104bdd944de62b31d0ba2f221b714c', adds: ['modules'] },
   { name: '0.4.0', commit: '3999d65980aeb4b77f25f2ead13a4dc96bf268b2', adds: ['migrations'] },
   { name: '0.5.0', commit: '92ebf6cd7964a6392f65e0b72f2570440e09f7bc', adds: [] },
+  { name: '0.6.0', commit: 'f554c62b8eac2293fd98d3fa03ec2e1edfe42e2e', adds: [] },
 ] as const;
 
 export function releaseNamed(name: string): Release {
