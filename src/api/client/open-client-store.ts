@@ -178,8 +178,7 @@ async function requireUpgraded(
   endMs: number,
 ): Promise<void> {
   while (view.newest.level < featureLevel) {
-    const isEarlierNode = view.newest.level === 0;
-    if (isEarlierNode || clock.monotonicMs() >= endMs) {
+    if (clock.monotonicMs() >= endMs) {
       const message =
         'This client is newer than its cluster. Upgrade all nodes first, and use the earlier ' +
         'client until then. A node that is down counts, too: start it, or remove it. ' +

@@ -10,18 +10,17 @@
  *                 zeros up to a whole number of blocks of 4 KiB
  *  end - 4     4  CRC32C of everything before
  *
- * The version is 3 once the cluster's ratchet has moved or a recovery has changed its id, so that
- * the previous release refuses the folder. Before that it is 2 if the cluster has or had five
- * replicas, or was founded by zones, and otherwise 1.
+ * The version is 4 once the cluster has this release's feature level, so that the previous release
+ * refuses the folder. Until then it is 3. Versions 1 and 2 have the same fields.
  *
  * It is written aside, synced and renamed, so that a crash leaves the old one or the new one.
  */
 
 import {
-  isPlacedFounding,
+  clusterLevel,
+  featureLevel,
   type NodeMembership,
   SlotMap,
-  storeIdOf,
 } from '../../protocols/metadata/index.js';
 import {
   type FileRepairListener,
@@ -32,7 +31,7 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { coded, readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { type FolderFiles, removeUnusedTables } from '../../storage/tables/index.js';
 import {
   prepareSnapshots,
@@ -53,9 +52,8 @@ import { lastBootOf, requireMovable, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
 import { portsOf } from './sealed-file.js';
 
-const plainFormat: BlockFormat = { magic: 'THEMISND', version: 1 };
-const placedFormat: BlockFormat = { ...plainFormat, version: 2 };
-const raisedFormat: BlockFormat = { ...plainFormat, version: 3 };
+const magic = 'THEMISND';
+const versions = { first: 1, previous: 3, raised: 4 };
 const textOffset = 20;
 const crcBytes = 4;
 
@@ -227,19 +225,16 @@ function encodeMembership({ membership, nodeId }: NodeFile, kernel: Kernel): Uin
   const block = new Uint8Array(blocks * limits.blockBytes);
   viewOf(block).setUint32(16, text.length, true);
   block.set(text, textOffset);
-  const isPlaced = membership.replicasWanted !== undefined || isPlacedFounding(membership);
-  const unraised = isPlaced ? placedFormat : plainFormat;
-  const { level, clusterId } = membership;
-  const isRaised = level !== undefined || storeIdOf(clusterId) !== clusterId;
-  sealBlock(kernel, block, isRaised ? raisedFormat : unraised);
+  const isRaised = clusterLevel(membership) >= featureLevel;
+  sealBlock(kernel, block, { magic, version: isRaised ? versions.raised : versions.previous });
   return block;
 }
 
 function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): NodeFile {
   const isWhole = block.length >= limits.blockBytes;
-  let seal = isWhole ? checkSeal(kernel, block, plainFormat) : ({ kind: 'bad' } as const);
-  if (seal.kind === 'newer') seal = checkSeal(kernel, block, placedFormat);
-  if (seal.kind === 'newer') seal = checkSeal(kernel, block, raisedFormat);
+  const sealOf = (version: number) => checkSeal(kernel, block, { magic, version });
+  let seal = isWhole ? sealOf(versions.first) : ({ kind: 'bad' } as const);
+  if (seal.kind === 'newer' && seal.version <= versions.raised) seal = sealOf(seal.version);
   if (seal.kind === 'newer') {
     const message = `${path} has format ${seal.version}; start it with the newer Themis.`;
     throw new ThemisError('THEMIS_FORMAT_NEWER', message);

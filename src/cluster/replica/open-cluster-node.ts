@@ -2,8 +2,6 @@
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
 import {
-  clusterLevel,
-  featureLevel,
   type NodeMembership,
   type NodeStart,
   replicasWantedIn,
@@ -287,14 +285,7 @@ async function openValues(
   const zones = () => new Map(topology?.().nodes.map((record) => [record.node, record.zone]));
   const replicas = () => replicasWantedIn(topology?.() ?? {});
   const compresses = () => options.compression;
-  const addsThirdCopies = (): boolean => {
-    const known = topology?.() ?? membership;
-    // An embedded cluster has one release.
-    return (
-      !options.readOnly && (known.replicas !== undefined || clusterLevel(known) >= featureLevel)
-    );
-  };
-  const cluster = { clusterId, node, nodes, zones, replicas, addsThirdCopies, compresses };
+  const cluster = { clusterId, node, nodes, zones, replicas, compresses };
   const bytesMax = (): number => {
     // A node can leave only without fragments, and repair moves no replaced value.
     if (topology?.().nodes.some(({ state }) => state === 'DRAINING')) return 0;
@@ -393,7 +384,6 @@ function createHost(
   const { groups } = node.membership;
   const { segmentBytes } = report;
   const isProcess = node.timedAt === 'replicas';
-  const mayRaiseVersions = clusterLevel(node.membership) >= featureLevel;
   const journal = async () => {
     const { position: limit } = await log.status();
     return { ...setting, stream: group, log: { directory: node.directory, segmentBytes, limit } };
@@ -439,7 +429,7 @@ function createHost(
       peerOf,
       slots,
       isReadOnly: options.readOnly,
-      runs: node.topology && new LeaderRuns({ ...backend, mayRaiseVersions }),
+      runs: node.topology && new LeaderRuns(backend),
       commandBytesMax: commandBytesMaxOf(report),
       blockBytesMax: blockBytesMaxOf(report),
       ringBytes: options.ringBytes,

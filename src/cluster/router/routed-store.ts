@@ -112,8 +112,6 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly writeLimits?: WriteLimits | undefined;
   readonly inlineBytesMax?: number | undefined;
   readonly conflicted?: () => void;
-  /** In a node: false while a leader may run the previous release. */
-  readonly isUpgraded?: () => boolean;
 }
 
 /**
@@ -497,7 +495,7 @@ export class RoutedStore implements DataStore {
   readonly #sendSteps: SendSteps = (steps, { wantsVersion = false, sending }) => {
     const isLong =
       steps.length > limits.commandStepsMax || stepBytes(steps) > this.#inlineBytesMax();
-    if (isLong || this.#deps.isUpgraded?.() === false) return null;
+    if (isLong) return null;
     return this.#followed.call(async () => {
       const [shard, other] = this.#shardsOf(steps);
       if (shard === undefined || other !== undefined) return null;

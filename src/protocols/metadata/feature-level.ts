@@ -10,10 +10,10 @@ import type { Topology, TopologyUpdate } from './cluster-directory.js';
 import type { Introduction } from './introduction.js';
 
 /** Rises with each release that adds a call, or a format that all nodes must read. */
-export const featureLevel = 7;
+export const featureLevel = 8;
 
 /** The only earlier release whose nodes run beside these, and whose clients they serve. */
-export const previousRelease = { version: '0.5.0', level: 6 } as const;
+export const previousRelease = { version: '0.6.0', level: 7 } as const;
 
 export function clusterLevel(topology: Pick<Topology, 'level'> | null): number {
   return topology?.level ?? previousRelease.level;

@@ -210,20 +210,20 @@ test('the advice for a lost file of a node spares the only copy', async () => {
   }
 });
 
-test('the format of the file rises with five replicas, and with the ratchet', async () => {
+test('the format of the file rises with the ratchet', async () => {
   const machine = machineOn(new MemoryFileSystem());
   const folder = await NodeFolder.open('/node', machine);
   const versions = [];
   for (const own of [
     membership,
-    { ...membership, replicasWanted: 5 },
-    { ...membership, level: 7 },
+    { ...membership, replicasWanted: 5, level: 7 },
+    { ...membership, level: 8 },
   ]) {
     await folder.write(own);
     assert.is((await folder.read())?.replicasWanted, own.replicasWanted);
     versions.push((await machine.files.read('/node/node', 2 ** 20))?.[8]);
   }
-  assert.equal(versions, [1, 2, 3]);
+  assert.equal(versions, [3, 3, 4]);
   await folder.close();
 });
 

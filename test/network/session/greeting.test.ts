@@ -15,15 +15,15 @@ function helloWith(greeting: string): Buffer {
 
 const identity = '0663306666656503';
 const current = Buffer.from(nodeGreeting({ clusterId: 'c0ffee', node: 3 })).toString('hex');
-const previous = `${identity}0605302e352e30`;
+const previous = `${identity}0705302e362e30`;
 
 for (const [name, greeting, levelOfCluster, refusal] of [
-  ['no greeting', '', 6, /Stop all nodes and upgrade them, or .* to 0\.5\.0 first/],
-  ['an identity alone', identity, 6, /Stop all nodes/],
-  ['a node of 0.4.0', `${identity}0505302e342e30`, 6, /Stop all nodes/],
-  ['a node of 0.5.0 after the ratchet', previous, 7, /Upgrade that node/],
-  ['a node of 0.5.0 before the ratchet', previous, 6, null],
-  ['a node of this release', current, 7, null],
+  ['no greeting', '', 7, /Stop all nodes and upgrade them, or .* to 0\.6\.0 first/],
+  ['an identity alone', identity, 7, /Stop all nodes/],
+  ['a node of 0.5.0', `${identity}0605302e352e30`, 7, /Stop all nodes/],
+  ['a node of 0.6.0 after the ratchet', previous, 8, /Upgrade that node/],
+  ['a node of 0.6.0 before the ratchet', previous, 7, null],
+  ['a node of this release', current, 8, null],
   ['a later node with further fields', `${identity}0905332e302e30ffff`, 9, null],
 ] as const) {
   test(`${name} is ${refusal === null ? 'accepted' : 'refused'}`, () => {
@@ -34,10 +34,11 @@ for (const [name, greeting, levelOfCluster, refusal] of [
   });
 }
 
-test('the process of a store is refused if it names no feature level', () => {
+test('the process of a store is refused if it names a lower feature level, or none', () => {
   const greeting = { version: '0.5.0', process: 1, isCommand: false, ageMs: 0, storeId: null };
   assert.throws(() => requireUpgradedOwner(greeting), /upgrade them together/);
-  requireUpgradedOwner({ ...greeting, featureLevel: 7 });
+  assert.throws(() => requireUpgradedOwner({ ...greeting, featureLevel: 7 }), /together/);
+  requireUpgradedOwner({ ...greeting, featureLevel: 8 });
 });
 
 test('a malformed answer fails its call with the connection', async () => {

@@ -18,10 +18,7 @@ import {
 } from '../../../storage/state/index.js';
 import type { Store } from '../../../store/core/index.js';
 
-export interface LeaderRunsDeps extends Pick<Runtime, 'clock' | 'random'> {
-  /** False if, at this node's start, another could lead that computes versions without runs. */
-  readonly mayRaiseVersions: boolean;
-}
+type LeaderRunsDeps = Pick<Runtime, 'clock' | 'random'>;
 
 /** Lives as long as the node's process hosts the shard. */
 export class LeaderRuns {
@@ -42,13 +39,13 @@ export class LeaderRuns {
    * `isNew`: the replica's state was empty when it opened.
    */
   async nextRecord(store: Store, isNew: boolean): Promise<Uint8Array | null> {
-    const { clock, random, mayRaiseVersions } = this.#deps;
+    const { clock, random } = this.#deps;
     const [leader, record, floor] = await Promise.all(
       [leaderKey, runsKey, versionFloorKey].map((key) => unlessDamaged(store.getRecord(key))),
     );
     if (record && Number(leader) >= this.#firstBallot) return null;
     const isFirst = isNew && record === undefined;
-    const wallMs = mayRaiseVersions && !isFirst ? clock.wallMs() : null;
+    const wallMs = isFirst ? null : clock.wallMs();
     // The run includes the entry of the election, where a copy may have a write.
     const start = record ? store.committedIndex : 0;
     const runs = new Runs(record ?? undefined, floor ?? undefined);

@@ -79,8 +79,6 @@ export interface ClusterValuesDeps {
   readonly zones: () => ReadonlyMap<number, string>;
   /** The replicas of each shard that the directory wants. */
   readonly replicas: () => number;
-  /** False until the ratchet has moved: a leader of the previous release deletes third copies. */
-  readonly addsThirdCopies: () => boolean;
   /** Whether to compress a new value. */
   readonly compresses: () => boolean;
   /** See replacedBytesMax. */
@@ -326,11 +324,11 @@ export class ClusterValues implements ValueService, ServedValues {
   }
 
   places(fence: RepairFence, owns: (key: Uint8Array) => boolean): ClusterFragmentHosts {
-    const { backend, nodes, zones, replicas, addsThirdCopies, options } = this.#deps;
+    const { backend, nodes, zones, replicas, options } = this.#deps;
     const { kernel } = backend.kernel;
     const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
     const parityWanted = (key?: Uint8Array) => {
-      const option = redundancyOfKey(options, key) ?? (addsThirdCopies() ? undefined : twoCopies);
+      const option = redundancyOfKey(options, key) ?? (options.readOnly ? twoCopies : undefined);
       return parityOfCopies(nodes().length, replicas(), option);
     };
     const slab = this.#repairSlab;

@@ -45,8 +45,8 @@ test('a round asks its share of the nodes, and once each of those that are await
 });
 
 test('a node whose release cannot run in the cluster is refused, with the step', async () => {
-  const levels: Record<string, number> = { b: 5, c: 6, d: featureLevel + 1 };
-  let level = 6;
+  const levels: Record<string, number> = { b: 6, c: 7, d: featureLevel + 1 };
+  let level = 7;
   const callsOf = (address: string) => {
     const introduce = async () => ({
       ...introductionOf(address),
