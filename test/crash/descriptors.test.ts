@@ -47,7 +47,7 @@ test('the log goes on without a free file descriptor', () => {
   assertGoesOn([programAfter(before)]);
 });
 
-testAddon("the log's thread starts without a free file descriptor", () => {
+testAddon('a store that has only read writes without a free file descriptor', () => {
   const writer = `import { open } from ${JSON.stringify(entry)};
     const db = await open(process.argv[1]);
     ${before}

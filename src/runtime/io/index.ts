@@ -24,7 +24,7 @@ export { alignedBytes } from './files/aligned-bytes.js';
 export type { BackgroundFiles } from './files/background-files.js';
 export { backgroundFilesOver } from './files/background-files-memory.js';
 export { nodeBackgroundFiles, withHandle } from './files/background-files-node.js';
-export { hasDescriptors, reserveDescriptors, withDescriptors } from './files/descriptors.js';
+export { hasDescriptors, withDescriptors } from './files/descriptors.js';
 export { type DiskLane, DiskMeter, type DiskTrouble, diskTroubleText } from './files/disk-meter.js';
 export { type FileLinks, hardLinks, symbolicLinks } from './files/file-links.js';
 export { type FileLockCall, isLockedHere, lockFile } from './files/file-lock.js';

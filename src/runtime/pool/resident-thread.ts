@@ -13,9 +13,9 @@ import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threa
 import { Piscina } from 'piscina';
 import { Deferred, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { whyNoThreads } from '../io/index.js';
 import { contentOf, enveloped } from './envelope.js';
 import { type Outcome, outcomeValue } from './outcome.js';
+import { notStarted, threadFailure } from './thread-failure.js';
 
 export interface ResidentThreadOptions {
   /** For messages: `log`, `state`. */
@@ -63,21 +63,13 @@ export class ResidentThread implements ThreadPart {
   #nextId = 1;
   #nextPart = 1;
   #references = 0;
+  #hasStarted = false;
   #closing = false;
   #exitError: ThemisError | null = null;
 
   constructor(options: ResidentThreadOptions) {
     this.#name = options.name;
-    this.#piscina = new Piscina({
-      filename: options.url.href,
-      name: 'run',
-      minThreads: 1,
-      maxThreads: 1,
-      maxQueue: 8,
-      idleTimeout: Number.POSITIVE_INFINITY,
-      atomics: 'disabled',
-      resourceLimits: { maxYoungGenerationSizeMb: limits.threadYoungMiB },
-    });
+    this.#piscina = startPiscina(options);
     const { port1, port2 } = new MessageChannel();
     this.#port = port1;
     this.#workerPort = port2;
@@ -116,6 +108,7 @@ export class ResidentThread implements ThreadPart {
     } catch (error) {
       throw this.#handleExit(messageOf(error));
     }
+    this.#hasStarted = true;
     return outcomeValue(outcome, this.#name);
   }
 
@@ -161,10 +154,9 @@ export class ResidentThread implements ThreadPart {
 
   #handleExit(why: string): ThemisError {
     if (this.#exitError !== null) return this.#exitError;
-    const advice =
-      whyNoThreads() ?? 'Check the limits of open files and memory, then close and reopen.';
+    const advice = 'Check the limits of open files and memory, then close and reopen.';
     const message = `The ${this.#name} thread ended unexpectedly (${why}). ${advice}`;
-    const exitError = new ThemisError('THEMIS_TASK_FAILED', message);
+    const exitError = this.#hasStarted ? threadFailure(message, why) : notStarted(this.#name, why);
     if (this.#closing) return exitError;
     this.#exitError = exitError;
     this.#rejectAll(exitError);
@@ -179,5 +171,22 @@ export class ResidentThread implements ThreadPart {
       request.reject(error);
     }
     this.#requests.clear();
+  }
+}
+
+function startPiscina({ name, url }: ResidentThreadOptions): Piscina {
+  try {
+    return new Piscina({
+      filename: url.href,
+      name: 'run',
+      minThreads: 1,
+      maxThreads: 1,
+      maxQueue: 8,
+      idleTimeout: Number.POSITIVE_INFINITY,
+      atomics: 'disabled',
+      resourceLimits: { maxYoungGenerationSizeMb: limits.threadYoungMiB },
+    });
+  } catch (error) {
+    throw notStarted(name, error);
   }
 }

@@ -15,11 +15,12 @@
  */
 
 import { Piscina } from 'piscina';
-import { Deferred, harmless, messageOf, ThemisError } from '../base/index.js';
+import { Deferred, harmless, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { queueMicrotask, type TimerHandle, whyNoThreads } from '../io/index.js';
+import { queueMicrotask, type TimerHandle } from '../io/index.js';
 import { contentOf, enveloped } from './envelope.js';
 import { type Outcome, outcomeValue } from './outcome.js';
+import { notStarted, threadFailure } from './thread-failure.js';
 import { processThreadKeeper, type ThreadKeeper, type WarmablePool } from './thread-keeper.js';
 
 export interface ThreadPoolOptions {
@@ -40,7 +41,8 @@ export type TaskUrgency = 'prompt' | 'device' | 'background';
 export interface ThreadPool {
   /**
    * Runs one task. Tasks of one urgency begin in call order. Rejects with the task's own error, or
-   * with THEMIS_OVERLOADED, THEMIS_CLOSED, or THEMIS_TASK_FAILED if its thread exited.
+   * with THEMIS_OVERLOADED, THEMIS_CLOSED, or THEMIS_TASK_FAILED if its thread exited or could not
+   * start. The next task starts another thread.
    */
   run<T>(task: string, argument: unknown, urgency?: TaskUrgency): Promise<T>;
   /** Tasks waiting for a thread. A background task counts once it is overdue. */
@@ -163,7 +165,7 @@ class PiscinaPool implements ThreadPool, WarmablePool {
     const isNeeded =
       prompt.length > starting || (background.length > 0 && this.#threads.size === 0);
     const threadsMax = this.#options.threads + Math.min(blocked, limits.blockedThreadsMax);
-    if (isNeeded && this.#threads.size < threadsMax) this.startThread();
+    if (isNeeded && this.#threads.size < threadsMax) this.#startForTasks();
     if (background.length === 0) return;
     this.#overdueTimer ??= this.#keeper.timers.after(limits.backgroundTaskWaitMs, () => {
       this.#overdueTimer = null;
@@ -171,6 +173,15 @@ class PiscinaPool implements ThreadPool, WarmablePool {
       if (!isStarting) prompt.push(...background.splice(0, 1));
       this.#dispatch();
     });
+  }
+
+  #startForTasks(): void {
+    try {
+      this.startThread();
+    } catch (error) {
+      // The bundle loads piscina on first use, and its files may be gone.
+      this.#failWaiting(error);
+    }
   }
 
   async #runIn(thread: PoolThread, { task, argument, urgency, outcome }: PoolTask): Promise<void> {
@@ -224,7 +235,8 @@ class PiscinaPool implements ThreadPool, WarmablePool {
   #failWaiting(why: unknown): void {
     this.#cancelOverdueTimer();
     for (const tasks of Object.values(this.#waiting)) {
-      for (const { outcome } of tasks.splice(0)) outcome.reject(why);
+      for (const { outcome } of tasks.splice(0))
+        outcome.reject(notStarted(this.#options.name, why));
     }
   }
 
@@ -235,10 +247,9 @@ class PiscinaPool implements ThreadPool, WarmablePool {
 
   #translate(task: string, error: unknown): ThemisError {
     if (this.#closed) return this.#closedError(task);
-    const { name } = this.#options;
-    const why = whyNoThreads() ?? messageOf(error);
-    const message = `The thread of task ${task} of pool ${name} died: ${why}`;
-    return new ThemisError('THEMIS_TASK_FAILED', message, error);
+    if (isThemisError(error, 'THEMIS_TASK_FAILED')) return error;
+    const thread = `The thread of task ${task} of pool ${this.#options.name}`;
+    return threadFailure(`${thread} died: ${messageOf(error)}`, error);
   }
 
   #closedError(task: string): ThemisError {

@@ -181,6 +181,7 @@ export class StripeWrite {
 
   #tooFewDurable(): ThemisError {
     const cause = this.#lastError;
+    if (cause?.code === 'THEMIS_TASK_FAILED') return cause;
     if (cause?.code === 'THEMIS_DEVICE_FULL') {
       return new ThemisError('THEMIS_DISK_FULL', cause.message, cause);
     }

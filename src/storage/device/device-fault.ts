@@ -5,7 +5,7 @@
  *   read-only   writes are refused; reads work
  *   vanished    the folder or its file system is gone, or another engine has it; it may come back
  *   broken      the disk reported an error; no retry, since pages are lost after a failed sync
- *   transient   not caused by the device: too many open files, a thread that exited
+ *   transient   not caused by the device: too many open files, a thread that exited or did not start
  */
 import { codeOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 
@@ -39,13 +39,12 @@ const kinds: Readonly<Record<string, FaultKind>> = {
   THEMIS_TASK_FAILED: 'transient',
 };
 
-/** An error that crossed a thread boundary has the system's code in its cause. */
+/** An error that crossed a thread boundary has the system's code in its cause; see threadFailure. */
 export function faultOf(error: unknown): DeviceFault {
   const own = codeOf(error);
   const inner = isThemisError(error) ? codeOf(error.cause) : undefined;
   const code = own === 'THEMIS_TASK_FAILED' && inner !== undefined ? inner : own;
   const kind = code === undefined ? 'broken' : (kinds[code] ?? 'broken');
-  // The error of an exited thread has no system code, nor has its cause.
   return { kind, why: messageOf(error), cause: error };
 }
 
@@ -61,7 +60,7 @@ export function faultError(path: string, fault: DeviceFault): ThemisError {
     case 'transient':
       return new ThemisError(
         'THEMIS_TASK_FAILED',
-        `A write to device ${path} was not finished (${fault.why}); try again.`,
+        `A task of ${path} was not finished, through no fault of the drive: ${fault.why}`,
         fault.cause,
       );
     case 'read-only':
@@ -73,4 +72,9 @@ export function faultError(path: string, fault: DeviceFault): ThemisError {
         fault.cause,
       );
   }
+}
+
+/** Throws the first error that is no fault of a device, so that it fails the call instead. */
+export function throwTransient(errors: Iterable<ThemisError | null>): void {
+  for (const error of errors) if (error?.code === 'THEMIS_TASK_FAILED') throw error;
 }

@@ -9,7 +9,7 @@ import { assert, SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import { Device, type DeviceListener } from './device.js';
-import { faultOf } from './device-fault.js';
+import { faultError, faultOf } from './device-fault.js';
 import { type DeviceIdentity, idBytes } from './device-identity.js';
 import type { DeviceLocks } from './device-locks.js';
 import { DeviceOwnership } from './device-ownership.js';
@@ -100,14 +100,16 @@ export class DeviceRegister {
     return this.#table.rows.length > 0 || identities.length > 0;
   }
 
-  /** Initializes the folders that are not devices yet. */
-  initialize(): Promise<void> {
+  /** Initializes the folders that are not devices yet; returns null or the error for each. */
+  initialize(): Promise<(ThemisError | null)[]> {
     return this.#initializing.take(async () => {
       const fresh = [...this.#devices.values()].filter(
         ({ identity, state }) => identity === null && state !== 'failed',
       );
+      const errors: (ThemisError | null)[] = [];
       // One after the other, so that two paths to one folder are noticed.
-      for (const device of fresh) await this.#make(device);
+      for (const device of fresh) errors.push(await this.#make(device));
+      return errors;
     });
   }
 
@@ -208,11 +210,13 @@ export class DeviceRegister {
       return refusal;
     }
     const identity = this.#newIdentity(number);
-    if (await device.initialize(identity)) {
+    const failure = await device.initialize(identity);
+    if (failure === null) {
       await this.ownership.adopt(device, identity.deviceId);
       return null;
     }
     await this.#locks.release(number);
+    if (failure.code === 'THEMIS_TASK_FAILED') return failure;
     if (device.isFull) {
       const message = `${path} was not made a device: its drive is full. Free some space.`;
       return new ThemisError('THEMIS_DEVICE_FULL', message);
@@ -291,7 +295,9 @@ export class DeviceRegister {
       });
       return null;
     } catch (error) {
-      const { kind, why } = faultOf(error);
+      const fault = faultOf(error);
+      const { kind, why } = fault;
+      if (kind === 'transient') return faultError(path, fault);
       const message = `The table of devices in ${path} cannot be written: ${why}`;
       return kind === 'full'
         ? new ThemisError('THEMIS_DISK_FULL', `${message}; free space, then try again.`, error)

@@ -13,7 +13,7 @@ import { copyRepair, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask, type TimerHandle, unchangedFiles } from '../../runtime/io/index.js';
 import type { Device, DeviceListener, DeviceView } from './device.js';
-import { faultOf } from './device-fault.js';
+import { faultOf, throwTransient } from './device-fault.js';
 import { DeviceLocks } from './device-locks.js';
 import { checkFolders, checkOwner, type FolderAtPath, unnamedRows } from './device-recognition.js';
 import { DeviceRegister } from './device-register.js';
@@ -91,8 +91,8 @@ export class DeviceSet {
    * and the open continues. A store that never wrote a blob starts no thread and changes no folder.
    *
    * Throws THEMIS_FOLDER_FOREIGN, THEMIS_DEVICE_DUPLICATE, THEMIS_FOLDER_INVALID (a new path that
-   * is no empty folder), THEMIS_FORMAT_NEWER, and LEVEL_LOCKED when another engine has a device:
-   * then all locks are released.
+   * is no empty folder), THEMIS_FORMAT_NEWER, THEMIS_TASK_FAILED, and LEVEL_LOCKED when another
+   * engine has a device: then all locks are released.
    */
   static async open(deps: DeviceSetDeps): Promise<DeviceSet> {
     const { fileSystem, directory, kernel, clusterId, nodeId } = deps;
@@ -132,10 +132,13 @@ export class DeviceSet {
    * Begins to write blobs: their ids are generation x 2^32 + counter. Initializes folders that are
    * not devices yet. `knownBlobMax` is the highest blob that the state names, 0 for none. The same
    * generation is returned at every call. Throws THEMIS_DISK_FULL or THEMIS_DEVICE_FAILED when the
-   * table cannot be written.
+   * table cannot be written, and THEMIS_TASK_FAILED; the next call tries again.
    */
   startGeneration(knownBlobMax: number): Promise<DeviceGeneration> {
-    this.#generation ??= this.#awaited(this.#startGeneration(knownBlobMax));
+    this.#generation ??= this.#awaited(this.#startGeneration(knownBlobMax)).catch((error) => {
+      this.#generation = null;
+      throw error;
+    });
     return this.#generation;
   }
 
@@ -373,12 +376,12 @@ export class DeviceSet {
     const { fileSystem, kernel, repaired } = this.#deps;
     // This read repairs a damaged identity.
     for (const { path } of admitted) recognizeFolder(fileSystem, path, kernel, repaired);
-    await Promise.all(admitted.map((device) => device.load()));
+    throwTransient(await Promise.all(admitted.map((device) => device.load())));
     if (!hasDevices) return;
     if (table !== null && this.#deps.acceptLoss !== true) this.#refuseOlderCopy(table, known);
     const generations = known.map(({ identity }) => identity?.generation ?? 0);
     register.generation = Math.max(register.generation, ...generations);
-    await register.initialize();
+    throwTransient(await register.initialize());
     const isCurrent = table !== null && !register.ownership.isRenewable && register.hasTable(table);
     const fault = isCurrent ? null : await register.renewOwnership();
     if (table === null && fault === null) {
@@ -394,6 +397,7 @@ export class DeviceSet {
   async #admit(known: readonly Device[]): Promise<readonly Device[]> {
     const found = new Map(known.map((device) => [device, must(device.identity, 'it is known')]));
     const refusals = await this.#register.ownership.admit(found);
+    throwTransient(refusals.values());
     const foreign = [...refusals.values()].find(({ code }) => code === 'THEMIS_FOLDER_FOREIGN');
     if (foreign !== undefined && this.#deps.user === 'store') this.#refuse(foreign);
     if (this.#deps.isReadOnly === true) return known;
@@ -427,14 +431,11 @@ export class DeviceSet {
     const known = Math.max(knownBlobMax, this.#index.blobMax());
     const generation = 1 + Math.max(register.generation, Math.floor(known / 2 ** 32));
     register.generation = generation;
-    await register.initialize();
+    throwTransient(await register.initialize());
     const usable = register.devices.filter(({ isWritable }) => isWritable);
     await Promise.all(usable.map((device) => device.writeGeneration(generation)));
     const fault = await register.renewOwnership();
-    if (fault !== null) {
-      this.#generation = null;
-      throw fault;
-    }
+    if (fault !== null) throw fault;
     this.#startWatch();
     return { generation, nonce: register.randomBytes(8) };
   }

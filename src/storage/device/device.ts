@@ -194,19 +194,16 @@ export class Device {
     return false;
   }
 
-  /** Initializes the folder with this identity. */
-  async initialize(identity: DeviceIdentity): Promise<boolean> {
+  /** Initializes the folder with this identity; null, or the error. */
+  async initialize(identity: DeviceIdentity): Promise<ThemisError | null> {
     this.#call = this.#callOf(identity);
     const made = await this.#call.run('initialize', { identity });
-    if (made.kind === 'fault') {
-      this.faulted(made.fault);
-      return false;
-    }
+    if (made.kind === 'fault') return this.faulted(made.fault);
     this.#identity = identity;
     [this.#book, this.#queue, this.#compaction] = this.#start();
     // An earlier attempt may have found the drive full.
     this.apply({ kind: 'room' });
-    return true;
+    return null;
   }
 
   /** Records in the device's folder that this generation writes to it. */
@@ -217,13 +214,11 @@ export class Device {
     else this.#identity = identity;
   }
 
-  /** Indexes the fragments of all volumes. Faults change the state; nothing is thrown. */
-  async load(): Promise<void> {
+  /** Indexes the fragments of all volumes. Faults change the state; returns the first one's error. */
+  async load(): Promise<ThemisError | null> {
     const listed = await this.#call.run('list-volumes', {});
-    if (listed.kind === 'fault') {
-      this.#notLoaded(listed.fault);
-      return;
-    }
+    if (listed.kind === 'fault') return this.#notLoaded(listed.fault);
+    let failure: ThemisError | null = null;
     this.#freeBytes = listed.value.room.freeBytes;
     if (listed.value.isBare) this.apply({ kind: 'begin-rebuild', why: 'its volumes were gone' });
     const doubled: FragmentName[] = [];
@@ -231,7 +226,8 @@ export class Device {
     for (const volume of listed.value.volumes) {
       const loaded = await this.#call.run('load-volume', { volume });
       if (loaded.kind === 'fault') {
-        this.#notLoaded(loaded.fault);
+        const error = this.#notLoaded(loaded.fault);
+        failure ??= error;
         continue;
       }
       const { source } = loaded.value;
@@ -244,6 +240,7 @@ export class Device {
     for (const name of doubled) await this.#resolve(name);
     for (const volume of scanned) this.#indexLater(volume);
     this.#compaction.wake();
+    return failure;
   }
 
   repaired(repair: FileRepair): void {
@@ -330,9 +327,10 @@ export class Device {
   }
 
   /** Fails the device: fragments that could not be loaded must not count as absent. */
-  #notLoaded(fault: DeviceFault): void {
+  #notLoaded(fault: DeviceFault): ThemisError {
     const kind = fault.kind === 'broken' ? 'broken' : 'vanished';
     this.apply({ kind, why: fault.why });
+    return faultError(this.path, fault);
   }
 
   #callOf(identity: DeviceIdentity | null): DeviceCall {

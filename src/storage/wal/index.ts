@@ -7,7 +7,6 @@
 export type { Damage } from './damage.js';
 export { checkIdentity, type Identity, identityBytes } from './identity.js';
 export { InlineCommit } from './inline-commit.js';
-export { LateLogDriver } from './late-log-driver.js';
 export { Log } from './log.js';
 export type { LogDriver } from './log-driver.js';
 export { LogInlineDriver } from './log-inline-driver.js';
@@ -27,7 +26,7 @@ export {
   preparationThreads,
 } from './preparation.js';
 export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-export { type RecoveredLog, recoverLog, requireSegments, syncTail } from './recovery.js';
+export { type RecoveredLog, recoverLog, requireSegments } from './recovery.js';
 export {
   isShortOfSpace,
   logDirectory,
@@ -69,5 +68,5 @@ export {
   superblockVersions,
   writeSuperblock,
 } from './superblock.js';
-export { openInMode, type SyncMode } from './sync-mode.js';
+export type { SyncMode } from './sync-mode.js';
 export { TailLoan } from './tail-loan.js';

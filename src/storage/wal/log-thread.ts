@@ -222,6 +222,10 @@ export class LogThread {
         return null;
       default: {
         const answer = answerRequest(this.#deps.writer, task, argument);
+        // The other thread may have failed to start, and gets another try.
+        if (task === 'rest' && this.#preparer === 'self' && this.#deps.prepares) {
+          this.#preparer = 'ready';
+        }
         if (task === 'truncate' || task === 'rest') this.#wantSpare();
         return answer;
       }

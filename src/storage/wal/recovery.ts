@@ -35,13 +35,7 @@ import {
 import { RecoveryScan, type ScanStop } from './recovery-scan.js';
 import { type AppliedRecord, type SkippedSegment, skippedSegments } from './recovery-start.js';
 import { logDirectory } from './reserve.js';
-import {
-  encodeSegmentHeader,
-  segmentDataOffset,
-  segmentName,
-  segmentSequence,
-  segmentTag,
-} from './segment.js';
+import { encodeSegmentHeader, segmentDataOffset, segmentSequence, segmentTag } from './segment.js';
 import { type FindSegmentsDeps, type FoundSegment, findSegments } from './segment-files.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 
@@ -124,18 +118,6 @@ export function requireSegments(fileSystem: FileSystem, directory: string, advic
   if (names.some((name) => segmentSequence(name) !== null)) return;
   const message = `${folder} has no log files. Put the missing files back${advice}.`;
   throw new ThemisError('THEMIS_LOG_CORRUPT', message);
-}
-
-/** The writes of recovery for a sound log that was only examined, and is synced to `position`. */
-export function syncTail(
-  { fileSystem, directory, segmentBytes }: SegmentStoreDeps & { readonly segmentBytes: number },
-  { sequence, offset }: LogTail,
-  position: number,
-): void {
-  const folder = logDirectory(directory);
-  fileSystem.syncDirectory(folder);
-  const from = Math.max(segmentDataOffset, position - sequence * segmentBytes);
-  if (from < offset) rewriteRegion(fileSystem, `${folder}/${segmentName(sequence)}`, from, offset);
 }
 
 function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {

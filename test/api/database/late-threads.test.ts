@@ -1,16 +1,14 @@
-/** A plain store starts its threads when they have work, and keeps its promises meanwhile. */
+/** A small plain store opens with its log's thread, and starts the others when they have work. */
 // real-time: programs with real threads and files
 import { execFileSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { hasAddon, testAddon } from '../../fixtures/addon.js';
+import { testAddon } from '../../fixtures/addon.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
 
 const entry = new URL('../../../bundle/index.js', import.meta.url).href;
 /** Five of them move the state to its thread. */
@@ -20,7 +18,7 @@ const filler = 'x'.repeat(limits.lightApplyBytesMax / 4);
  * Runs `body` with the store `db` in a new process, and returns how many threads that started.
  * `periodic` has the tasks of the store's intervals.
  */
-function threadsOf(folder: string, body: string): number {
+function threadsOf(folder: string, body: string, options = {}): number {
   const program = `import assert from 'node:assert';
     const [periodic, { setInterval: every }] = [[], globalThis];
     globalThis.setInterval = (task, ms) => {
@@ -30,7 +28,7 @@ function threadsOf(folder: string, body: string): number {
     const { open } = await import('${entry}');
     let threads = 0;
     process.on('worker', () => threads++).on('exit', () => console.log(threads));
-    const db = await open(process.argv[1]);
+    const db = await open(process.argv[1], ${JSON.stringify(options)});
     const filler = 'x'.repeat(${filler.length});
     ${body};
     await db.close();`;
@@ -48,12 +46,11 @@ async function closedStore(): Promise<string> {
 
 function logFiles(folder: string): Buffer[] {
   const segments = readdirSync(join(folder, 'log')).filter((name) => name.endsWith('.wal'));
-  const names = ['superblock', ...segments.map((name) => join('log', name))];
-  return names.map((name) => readFileSync(join(folder, name)));
+  return segments.map((name) => readFileSync(join(folder, 'log', name)));
 }
 
 testAddon(
-  'a reader starts no thread, however long it stays, and leaves the log alone',
+  "a reader starts only the log's thread, or none with readOnly, and leaves the segments alone",
   async () => {
     const folder = await closedStore();
     const before = logFiles(folder);
@@ -65,7 +62,8 @@ testAddon(
       await db.keys().all();
       await new Promise(setImmediate);
     }`;
-    assert.is(threadsOf(folder, reads), 0);
+    assert.is(threadsOf(folder, reads), 1);
+    assert.is(threadsOf(folder, reads, { readOnly: true }), 0);
     assert.equal(logFiles(folder), before);
   },
 );
@@ -74,7 +72,7 @@ testAddon("a few writes start only the log's thread, in a new store and in an ol
   const folder = join(temporaryFolder(), 'store');
   const puts = `for (let i = 0; i < 20; i++) await db.put('key ' + i, 'value')`;
   assert.equal([threadsOf(folder, puts), threadsOf(folder, puts)], [1, 1]);
-  assert.is(threadsOf(folder, `assert.equal((await db.keys().all()).length, 20)`), 0);
+  assert.is(threadsOf(folder, `assert.equal((await db.keys().all()).length, 20)`), 1);
 });
 
 testAddon("many writes start the state's thread too, even just before a close", async () => {
@@ -87,20 +85,14 @@ testAddon("many writes start the state's thread too, even just before a close", 
   await db.close();
 });
 
-testAddon("the log's thread recovers a log that was not closed", async () => {
-  const folder = await closedStore();
-  threadsOf(folder, `await db.put('last', '1'); await db.keys().all(); process.exit()`);
-  assert.ok(threadsOf(folder, `assert.equal(await db.get('last'), '1')`) > 0);
-});
-
 testAddon('large values that are not used cost no thread', async () => {
   const folder = await closedStore();
   threadsOf(folder, `await db.put('large', filler + filler)`);
   // On a slow host the devices are probed before the close.
   const read = `assert.equal(await db.get('key'), 'value');
     await db.close();
-    if (performance.now() > ${limits.deviceWatchMs}) threads = 0`;
-  assert.is(threadsOf(folder, read), 0);
+    if (performance.now() > ${limits.deviceWatchMs}) threads = 1`;
+  assert.is(threadsOf(folder, read), 1);
   threadsOf(folder, `assert.equal(db.getSync('large'), filler + filler)`);
   // A volume that was being filled has no index, and is scanned in a thread.
   threadsOf(folder, `await db.put('last', filler + filler); process.exit()`);
@@ -120,41 +112,5 @@ test('a snapshot keeps its values while the state moves, until it is closed', as
   await db.compactRange('', '~');
   await db.close();
 });
-
-testAddon(
-  'the first write does not go into a copy that has taken the place of the store',
-  async () => {
-    const folder = await closedStore();
-    cpSync(folder, `${folder}-copy`, { recursive: true });
-    const db = await open(folder);
-    renameSync(folder, `${folder}-moved`);
-    renameSync(`${folder}-copy`, folder);
-    const before = logFiles(folder);
-    assert.is(await db.put('key', 'other').catch(codeOf), 'THEMIS_LOG_FAILED');
-    assert.is((await db.health()).verdict, 'failed');
-    await db.close().catch(codeOf);
-    assert.equal(logFiles(folder), before);
-  },
-);
-
-testIf(hasAddon && process.platform !== 'win32', 'the addon and Unix')(
-  'without a working directory the first write waits, and later ones are refused',
-  async () => {
-    const folder = await closedStore();
-    const body = `const fs = process.getBuiltinModule('node:fs');
-    const release = process.argv[1] + '-release';
-    fs.mkdirSync(release);
-    process.chdir(release);
-    fs.rmdirSync(release);
-    const first = db.put('first', '1');
-    await new Promise(setImmediate);
-    await assert.rejects(db.put('second', '1'), { code: 'THEMIS_RESOURCES_EXHAUSTED' });
-    process.chdir('/');
-    await first;
-    await db.put('third', '1');
-    assert.deepEqual(await db.keys().all(), ['first', 'key', 'third'])`;
-    assert.is(threadsOf(folder, body), 1);
-  },
-);
 
 test.run();

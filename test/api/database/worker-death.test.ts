@@ -222,31 +222,44 @@ for (const role of ['log', 'state'] as const) {
     }));
 }
 
-for (const role of ['log', 'state'] as const) {
-  test(`${role} thread killed while it starts: all is answered, and nothing is lost`, () =>
-    inFolder(async (folder) => {
-      await (await inThreads(folder)).close();
-      // Both threads serve all stores of the process, and run already.
-      await kill(role);
-      let killed: Promise<number> | null = null;
-      onStarted = (started, worker) => {
-        if (started === role) killed ??= worker.terminate();
-      };
-      const db = await answered('opening', open(folder, options));
-      const puts = new Puts(db);
-      puts.start(2000);
-      const acknowledged = await puts.acknowledged();
-      await codeAfter('a size', db.approximateSize('', '~'));
-      assert.ok(killed !== null);
-      await killed;
-      // The event loop goes on applying, but it never writes the log.
-      assert.is(acknowledged.length, role === 'state' ? 2000 : 0);
-      assert.is((await db.health()).verdict, role === 'state' ? 'healthy' : 'failed');
-      await codeAfter('closing', db.close());
-      onStarted = () => undefined;
-      await assertReopens(folder, acknowledged);
-    }));
+/** Ends the running thread of a role, and its successor at its start. Returns that end. */
+async function killAtStart(role: Role): Promise<() => Promise<number>> {
+  // Both threads serve all stores of the process, and run already.
+  await kill(role);
+  let killed: Promise<number> | null = null;
+  onStarted = (started, worker) => {
+    if (started === role) killed ??= worker.terminate();
+  };
+  return () => {
+    onStarted = () => undefined;
+    return must(killed, 'a thread has started');
+  };
 }
+
+test('log thread killed while it starts: the open fails, and the next one succeeds', () =>
+  inFolder(async (folder) => {
+    await (await inThreads(folder)).close();
+    const killed = await killAtStart('log');
+    assert.is(await codeAfter('opening', open(folder, options)), 'THEMIS_TASK_FAILED');
+    await killed();
+    await assertReopens(folder, []);
+  }));
+
+test('state thread killed while it starts: the event loop goes on applying', () =>
+  inFolder(async (folder) => {
+    await (await inThreads(folder)).close();
+    const killed = await killAtStart('state');
+    const db = await answered('opening', open(folder, options));
+    const puts = new Puts(db);
+    puts.start(2000);
+    const acknowledged = await puts.acknowledged();
+    await codeAfter('a size', db.approximateSize('', '~'));
+    await killed();
+    assert.is(acknowledged.length, 2000);
+    assert.is((await db.health()).verdict, 'healthy');
+    await codeAfter('closing', db.close());
+    await assertReopens(folder, acknowledged);
+  }));
 
 test('a further store starts no thread before there is work', () =>
   inFolder(async (folder) => {

@@ -40,13 +40,6 @@ export function hasDescriptors(fileSystem: FileSystem, count: number): boolean {
   return !isShort;
 }
 
-/** Takes up to `count` descriptors, until the returned function is called. */
-export function reserveDescriptors(fileSystem: FileSystem, count: number): () => void {
-  const kept: FileHandle[] = [];
-  keep(fileSystem, kept, count);
-  return () => release(kept);
-}
-
 /** Returns false if the process has fewer descriptors left. */
 function keep(fileSystem: FileSystem, kept: FileHandle[], count: number): boolean {
   try {

@@ -60,7 +60,7 @@ import { lockForWriting } from '../folder/shared-files.js';
 import type { Backend } from './backend.js';
 import type { ComputeTasks, TaskReport } from './compute-tasks.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
-import { isLightFolder, logBytesOf } from './light-folder.js';
+import { isLightFolder } from './light-folder.js';
 import { LogStarter, logThreadFor } from './log-starter.js';
 import { startState } from './start-state.js';
 import { type Opening, StateStarter, stateThread } from './state-starter.js';
@@ -161,7 +161,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const logs = new LogStarter({ kernel, isNode: !!threads, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
   const states = new StateStarter(kernel, threads?.opening ?? { usesStateThread: true });
-  /** Whether the store opens on the event loop. */
+  /** Whether the state opens on the event loop. */
   let isLight: boolean | undefined;
   let dataFolder: string | undefined;
   const fileSystem = loadFileSystem(kernel);
@@ -193,7 +193,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
         isLight ??= warmThreads(directory, options, { logs, states });
       }),
     warmNodeLog: (directory) => logs.warmAlone(directory),
-    startLog: (start, shared) => logs.start(start, shared, isLight === true),
+    startLog: (start, shared) => logs.start(start, shared),
     ...memoryOf(options),
     repairsTables: tableFiles(kernel) !== null,
     openReadHandle: async (statePath, use) => {
@@ -242,8 +242,7 @@ function warmThreads(
   // Without the addon an open verifies the whole state.
   const isLight = !shared && tableFiles(kernel) !== null && isLightFolder(files, directory);
   if (!isLight) states.use();
-  // A new log is made in its thread.
-  if (!isLight || logBytesOf(files, directory) === 0) logs.warm(directory);
+  logs.warm(directory);
   return isLight;
 }
 

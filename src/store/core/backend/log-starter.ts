@@ -3,41 +3,22 @@
  * large log has its own, and so has every node of a cluster.
  */
 import { availableParallelism } from 'node:os';
-import { MiB, ThemisError } from '../../../runtime/base/index.js';
-import {
-  alignedBytes,
-  hasDescriptors,
-  hasMark,
-  markFolder,
-  nodeClock,
-  nodeFileSystem,
-  nodeTimers,
-  reserveDescriptors,
-  whyNoThreads,
-} from '../../../runtime/io/index.js';
-import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
-import {
-  outcomeOf,
-  SharedThread,
-  type ThreadUser,
-  workerUrls,
-} from '../../../runtime/pool/index.js';
+import { MiB } from '../../../runtime/base/index.js';
+import { nodeClock, nodeFileSystem, nodeTimers } from '../../../runtime/io/index.js';
+import { loadKernel } from '../../../runtime/kernel/index.js';
+import { SharedThread, type ThreadUser, workerUrls } from '../../../runtime/pool/index.js';
 import { attachRegion } from '../../../runtime/telemetry/index.js';
 import {
   InlineCommit,
-  LateLogDriver,
   Log,
-  type LogDriver,
   LogThreadDriver,
   logControlWords,
-  logDirectory,
   logWords,
   type PreparationPool,
   TailLoan,
-  withWholeReserve,
 } from '../../../storage/wal/index.js';
-import type { FoundLog, LogReport, LogStart } from '../log/log-service.js';
-import { logMeter, stagingBytes } from '../log/log-terms.js';
+import type { LogReport, LogStart } from '../log/log-service.js';
+import { logMeter } from '../log/log-terms.js';
 import type { LogThreadArgument } from '../log/log-thread-start.js';
 import type { SharedDeps } from './backend.js';
 import { logBytesOf } from './light-folder.js';
@@ -50,15 +31,8 @@ const coresOfClusterMin = 4;
  */
 const sharedLogBytesMax = 16 * MiB;
 
-/** A thread's event loop, the files that it loads, and those of a log. */
-const threadDescriptors = 12;
-
 /** By file system, so that a hanging sync blocks only the stores on that disk. */
 const threads = new Map<string, SharedThread>();
-
-/** The logs without a thread. While there are any, descriptors are kept for the start of one. */
-const waiting = new Set<LogStarter>();
-let freeDescriptors: (() => void) | null = null;
 
 export interface LogStarterOptions {
   /** The kernel tier to force, or undefined for the best. */
@@ -67,11 +41,6 @@ export interface LogStarterOptions {
   readonly isNode: boolean;
   /** Prepares the log's next files. */
   readonly prepare: PreparationPool['prepare'];
-}
-
-interface OpenedLog {
-  readonly driver: LogDriver;
-  readonly report: LogReport;
 }
 
 /** Invariant: it uses one thread at a time. */
@@ -94,11 +63,9 @@ export class LogStarter {
     this.#userFor(directory, false);
   }
 
-  /** With `isLight`, a sound log is read here, and takes its thread with the first write. */
   async start(
     start: LogStart,
     shared: Pick<SharedDeps, 'ring' | 'metrics'>,
-    isLight: boolean,
   ): Promise<{ log: Log; report: LogReport }> {
     const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
     const argument: LogThreadArgument = {
@@ -109,15 +76,6 @@ export class LogStarter {
       metrics: shared.metrics.layout('themis_log_'),
       loan: start.inlineCommit === true ? new TailLoan().buffer : undefined,
     };
-    const found = isLight && this.#user === null ? await findHere(argument) : null;
-    const { driver, report } =
-      found === null ? await this.#openInThread(argument) : this.#openLater(argument, found);
-    this.#log = new Log(shared.ring, control, driver, inlineCommitFor(argument));
-    return { log: this.#log, report };
-  }
-
-  async #openInThread(argument: LogThreadArgument): Promise<OpenedLog> {
-    const { start, control } = argument;
     const isLarge = logBytesOf(nodeFileSystem(), start.directory) > sharedLogBytesMax;
     const user = this.#userFor(start.directory, isLarge);
     // The thread may have served a store of the other kind before.
@@ -126,44 +84,15 @@ export class LogStarter {
     user.isBusy = () => isLarge || (this.#log?.appendedBytes ?? 0) > sharedLogBytesMax;
     const part = user.part();
     const driver = new LogThreadDriver(part, control, this.#options.prepare, user.words);
-    const open = () => driver.request<LogReport>('open', argument);
-    return { driver, report: await user.open(part, open) };
-  }
-
-  #openLater(argument: LogThreadArgument, found: FoundLog): OpenedLog {
-    const [files, { directory }] = [nodeFileSystem(), argument.start];
-    const folder = markFolder(files, logDirectory(directory));
-    const report = { ...found.report };
-    waiting.add(this);
-    freeDescriptors ??= reserveDescriptors(files, threadDescriptors);
-    const open = async (): Promise<LogDriver> => {
-      useDescriptors();
-      if (!hasMark(files, folder.path, folder)) {
-        const message = `${directory} was removed, renamed or replaced while it was in use`;
-        throw new ThemisError('THEMIS_FOLDER_INVALID', message);
-      }
-      requireThreadStart();
-      const opened = await this.#openInThread({ ...argument, found });
-      // Only a write shows whether the file system takes the sync mode.
-      report.mode = opened.report.mode;
-      return opened.driver;
-    };
-    const start = () =>
-      withWholeReserve(files, directory, open).catch((error: unknown) => {
-        // The next attempt takes another thread, if there can be one by then.
-        this.leave();
-        requireThreadStart();
-        throw error;
-      });
-    const deps = { control: argument.control, status: found.status, timers: nodeTimers(), start };
-    return { driver: new LateLogDriver(deps), report };
+    const report = await user.open(part, () => driver.request<LogReport>('open', argument));
+    this.#log = new Log(shared.ring, control, driver, inlineCommitFor(argument));
+    return { log: this.#log, report };
   }
 
   /** Idempotent. */
   leave(): void {
     this.#user?.leave();
     this.#user = null;
-    if (waiting.delete(this) && waiting.size === 0) useDescriptors();
   }
 
   #userFor(directory: string, isLarge: boolean): ThreadUser {
@@ -172,28 +101,6 @@ export class LogStarter {
     this.#user = logThreadFor(directory).useAlone();
     return this.#user;
   }
-}
-
-/** Null after any error too: the thread's recovery repairs or reports it. */
-async function findHere({ start, kernel: force }: LogThreadArgument): Promise<FoundLog | null> {
-  if (start.acceptLoss) return null;
-  const { findSoundLog } = await import('../log/log-service.js');
-  const { kernel } = loadKernel({ force });
-  const deps = { fileSystem: loadFileSystem(force), kernel, staging: alignedBytes(stagingBytes) };
-  const found = await outcomeOf(() => findSoundLog(start, deps));
-  return found.kind === 'ok' ? found.value : null;
-}
-
-function useDescriptors(): void {
-  freeDescriptors?.();
-  freeDescriptors = null;
-}
-
-/** Throws a transient failure while the process cannot start a thread. */
-function requireThreadStart(): void {
-  const noDescriptors = 'No file descriptors for the log; raise their limit (ulimit -n).';
-  const why = hasDescriptors(nodeFileSystem(), threadDescriptors) ? whyNoThreads() : noDescriptors;
-  if (why !== null) throw new ThemisError('THEMIS_RESOURCES_EXHAUSTED', why);
 }
 
 function inlineCommitFor(argument: LogThreadArgument): InlineCommit | undefined {

@@ -322,7 +322,9 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     const { backend, options, logSpaceLeft } = this.#deps;
     const redundancy = storeRedundancy(backend, options);
     const rules = rulesOf(redundancy);
-    const classes = await backend.blobClasses();
+    const classes = await backend.blobClasses().catch((error: unknown) => {
+      throw asThemisError(error, 'Loading the code of large values');
+    });
     const devices = await this.#openDevices(classes, rules.width, JSON.stringify(redundancy));
     try {
       const blobs = this.#createBlobs(classes, devices, rules);

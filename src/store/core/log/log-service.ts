@@ -11,13 +11,7 @@ import {
   ThemisError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  type Clock,
-  coded,
-  type FileSystem,
-  unchangedFiles,
-  unlessRefused,
-} from '../../../runtime/io/index.js';
+import { type Clock, coded, type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { outcomeOf } from '../../../runtime/pool/index.js';
 import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
@@ -27,9 +21,6 @@ import {
   type LogMeter,
   type LogRecord,
   LogWriter,
-  type LogWriterStatus,
-  logDirectory,
-  openInMode,
   type RecoveredLog,
   raiseInSuperblock,
   readSuperblock,
@@ -38,10 +29,8 @@ import {
   type Superblock,
   type SyncMode,
   segmentBytesOf,
-  segmentName,
   superblockPath,
   superblockVersions,
-  syncTail,
   type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
@@ -171,69 +160,15 @@ export interface StartedLog {
 export function startLog(start: LogStart, deps: LogDeps): StartedLog {
   const repairs: FileRepair[] = [];
   const files: LogFiles = { ...deps, repaired: (repair) => repairs.push(repair) };
-  const { options, recovered, reportOf, mayBeRefused } = readUsable(start, files);
+  const { options, recovered, reportOf, needsMark } = readUsable(start, files);
   const writer = new LogWriter({ ...options, lendsChanges: deps.lendsChanges }, recovered.tail);
-  const promised = beginRun(start, deps, writer, recovered, mayBeRefused);
+  const promised = beginRun(start, deps, writer, recovered, needsMark);
   const { batchBytesMax } = writer;
   const report = reportOf({ ...promised, mode: writer.status().mode, batchBytesMax, repairs });
-  return { report, loop: loopOf(writer, deps), writer };
-}
-
-/** A log that was read and not changed; plain data. */
-export interface FoundLog {
-  /** That of the run that `resumeLog` begins. */
-  readonly report: LogReport;
-  readonly status: LogWriterStatus;
-  readonly syncedPosition: number;
-}
-
-/**
- * Reads a log without a write or a sync. Null unless its last writer has closed it, it needs no
- * repair, and the state has exactly its records. Throws where `startLog` may still succeed.
- */
-export function findSoundLog(start: LogStart, deps: LogFiles): FoundLog | null {
-  let isChanged = false;
-  const changed = (): void => {
-    isChanged = true;
-  };
-  const fileSystem = { ...unchangedFiles(deps.fileSystem), rename: changed };
-  const read = readUsable(
-    { ...start, isExamined: true },
-    { ...deps, fileSystem, repaired: changed },
-  );
-  const { before, options, recovered, lastBatchPosition } = read;
-  const { tail, damages, missing, streams } = recovered;
-  const isSound = !isChanged && damages.length + missing.length === 0 && !read.mayBeRefused;
-  const isApplied = (streams.get(commandStream)?.lastIndex ?? 0) === start.appliedIndex;
-  // The mark of a first reader must be durable before the store gives out a position.
-  if (isWatched(start, before) && before.watched === 0) return null;
-  if (!isSound || !isApplied || lastBatchPosition >= before.logPosition) return null;
-  const path = `${logDirectory(start.directory)}/${segmentName(tail.sequence)}`;
-  openInMode(deps.fileSystem, path, start.syncMode).close();
-  const writer = new LogWriter(options, tail);
-  const [status, { batchBytesMax }] = [writer.status(), writer];
-  writer.close();
-  const promised = promisesOf(nextRun(before, start));
-  const report = read.reportOf({ ...promised, mode: status.mode, batchBytesMax });
-  return { report, status, syncedPosition: before.logPosition };
-}
-
-/** Makes a log that was found ready to write. Can be repeated after a transient failure. */
-export function resumeLog(start: LogStart, found: FoundLog, deps: LogDeps): StartedLog {
-  const { report, syncedPosition } = found;
-  const options = segmentOptions(start, deps, report);
-  coded(`Opening the log of ${start.directory}`, () =>
-    syncTail(options, report.tail, syncedPosition),
-  );
-  const writer = new LogWriter({ ...options, lendsChanges: deps.lendsChanges }, report.tail);
-  // A mark would move the tail from which a repeated call begins.
-  beginRun(start, deps, writer, report, true);
-  return { report: { ...report, mode: writer.status().mode }, loop: loopOf(writer, deps), writer };
-}
-
-function loopOf(writer: LogWriter, { memory, control, clock, meter, loan }: LogDeps): LogLoop {
+  const { memory, control, clock, meter, loan } = deps;
   const monotonicMs = () => clock.monotonicMs();
-  return new LogLoop({ memory, control, writer, monotonicMs, meter, loan });
+  const loop = new LogLoop({ memory, control, writer, monotonicMs, meter, loan });
+  return { report, loop, writer };
 }
 
 /** Reads a log without writing to it: its file system drops the changes of recovery. */
@@ -276,7 +211,7 @@ const adviceWithoutFiles = {
 } as const;
 
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
-  const { kernel } = deps;
+  const { fileSystem, kernel } = deps;
   const what = `The superblock of ${start.directory}`;
   const { superblock: before, isLost } = coded(what, () => superblockOf(start, deps));
   // The records of a node go to its journals, and those of a plain store to a backlog.
@@ -286,12 +221,18 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   let replayFrom: LogReport['replayFrom'] = null;
   let grownBytes = 0;
   let lastBatchPosition = 0;
+  // Shared by recovery and by the writer that continues the log.
   const options = {
-    ...segmentOptions(start, deps, {
-      incarnation: before.incarnation,
-      segmentBytes,
-      isWatched: isWatched(start, before),
-    }),
+    fileSystem,
+    kernel,
+    directory: start.directory,
+    identity: { ...start.identity, incarnation: before.incarnation },
+    syncMode: start.syncMode,
+    segmentBytes,
+    staging: deps.staging,
+    ...spaceKeeping(start, segmentBytes, isWatched(start, before)),
+    stateBytes: () => stateBytesOf(start, deps),
+    ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
     isExamined: start.isExamined === true,
     ...cut,
@@ -339,31 +280,10 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   // A new log beside an old state gets no mark, or it would look like a truncated log.
   const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
   const mayBeRefused = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
-  return { before, options, recovered, reportOf, replayFrom, mayBeRefused, lastBatchPosition };
-}
-
-/** Shared by recovery and by the writer that continues the log. */
-function segmentOptions(
-  start: LogStart,
-  deps: LogFiles,
-  {
-    incarnation,
-    segmentBytes,
-    isWatched,
-  }: Pick<LogReport, 'incarnation' | 'segmentBytes' | 'isWatched'>,
-) {
-  return {
-    fileSystem: deps.fileSystem,
-    kernel: deps.kernel,
-    directory: start.directory,
-    identity: { ...start.identity, incarnation },
-    syncMode: start.syncMode,
-    segmentBytes,
-    staging: deps.staging,
-    ...spaceKeeping(start, segmentBytes, isWatched),
-    stateBytes: () => stateBytesOf(start, deps),
-    ...positionKeeping(start, deps),
-  };
+  // Programs that only read must not lengthen the log.
+  const isEndKnown = backlog !== null && lastBatchPosition < before.logPosition;
+  const needsMark = !mayBeRefused && !isEndKnown;
+  return { before, options, recovered, reportOf, replayFrom, needsMark };
 }
 
 function reportRepairs(
@@ -485,13 +405,13 @@ function beginRun(
   start: LogStart,
   deps: LogDeps,
   writer: LogWriter,
-  log: Pick<RecoveredLog, 'damages' | 'tail'>,
-  isUnmarked: boolean,
+  log: RecoveredLog,
+  needsMark: boolean,
 ): Promises {
   const isDamaged = log.damages.length > 0;
   try {
     // Writing to a damaged log before the verdict would hide how much was lost.
-    if (!isDamaged && !isUnmarked) writer.forceMark();
+    if (!isDamaged && needsMark) writer.forceMark();
     const isKept = log.tail.isEndHidden === true || (isDamaged && refusesLoss(start));
     const what = `The superblock of ${start.directory}`;
     return coded(what, () => raiseBallot(start, deps, isKept ? null : writer));
@@ -554,7 +474,10 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
   const { fileSystem, kernel } = deps;
   const { superblock: before } = superblockOf(start, deps);
   const next = {
-    ...nextRun(before, start),
+    ...before,
+    sequence: before.sequence + 1,
+    ballot: before.ballot + (start.ballotStep ?? 1),
+    ballotCeiling: ceilingFor(before.ballotCeiling),
     // An open that is refused leaves the way back to the previous release.
     version: log !== null && start.hasRuns ? superblockVersions.runs : before.version,
     logPosition: log?.position ?? before.logPosition,
@@ -564,15 +487,6 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
   return promisesOf(next);
-}
-
-function nextRun(before: Superblock, { ballotStep = 1 }: LogStart): Superblock {
-  return {
-    ...before,
-    sequence: before.sequence + 1,
-    ballot: before.ballot + ballotStep,
-    ballotCeiling: ceilingFor(before.ballotCeiling),
-  };
 }
 
 type Promises = ReturnType<typeof promisesOf>;

@@ -22,13 +22,7 @@ import {
 } from '../../../runtime/pool/index.js';
 import { type ArenaLayout, attachRegion } from '../../../runtime/telemetry/index.js';
 import { LogThread, type LogWriter, serveLogs, TailLoan } from '../../../storage/wal/index.js';
-import {
-  type FoundLog,
-  type LogReport,
-  type LogStart,
-  resumeLog,
-  startLog,
-} from './log-service.js';
+import { type LogReport, type LogStart, startLog } from './log-service.js';
 import { logMeter, stagingBytes } from './log-terms.js';
 
 /** A new segment is opened, and its folder synced, before the last one is closed. */
@@ -37,8 +31,6 @@ const descriptorsKept = 2;
 /** The argument of the request `open`, sent once for each log. */
 export interface LogThreadArgument {
   readonly start: LogStart;
-  /** Given if the event loop has read the log. */
-  readonly found?: FoundLog;
   readonly kernel: string | undefined;
   readonly memory: Uint8Array;
   readonly control: Int32Array;
@@ -114,9 +106,9 @@ class ServedLogs {
   }
 
   #open(part: number, argument: LogThreadArgument): LogReport {
-    const { start, found, kernel, control, memory, metrics, loan } = argument;
+    const { start, kernel, control, memory, metrics, loan } = argument;
     this.#fileSystem ??= withDescriptors(loadFileSystem(kernel), descriptorsKept);
-    const deps = {
+    const { report, loop, writer } = startLog(start, {
       fileSystem: this.#fileSystem,
       kernel: loadKernel({ force: kernel }).kernel,
       clock: this.#clock,
@@ -126,8 +118,7 @@ class ServedLogs {
       meter: logMeter(attachRegion(metrics, 'log')),
       loan: loan && new TailLoan(loan),
       lendsChanges: true,
-    };
-    const { report, loop, writer } = found ? resumeLog(start, found, deps) : startLog(start, deps);
+    });
     const log = new LogThread({
       loop,
       writer,

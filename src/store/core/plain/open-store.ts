@@ -493,7 +493,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     wal,
     history: new WatchHistory(wal, options, report.isWatched),
     firstSequence: report.tail.sequence,
-    syncMode: () => report.mode,
+    syncMode: report.mode,
     audit,
     renewal,
     recovery,

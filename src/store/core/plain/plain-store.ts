@@ -75,7 +75,7 @@ export interface PlainStoreDeps extends StoreDeps {
   readonly blobs: BlobLayer;
   /** The storage of `log`, and its sync mode. */
   readonly wal: Log;
-  readonly syncMode: () => string;
+  readonly syncMode: string;
   readonly history: WatchHistory;
   /** The log's last segment at the open. */
   readonly firstSequence: number;
@@ -355,7 +355,7 @@ export class PlainStore extends Store implements PublicStore {
       location: options.location,
       kernel: { name: backend.kernel.kernel.name, reason: backend.kernel.reason },
       durability: options.durability,
-      syncMode: this.#deps.syncMode(),
+      syncMode: this.#deps.syncMode,
       ...this.#redundancy,
       committedIndex: this.committedIndex,
       appliedIndex: state.client.appliedIndex,

@@ -128,7 +128,6 @@ export class StoreRest {
   async #shouldSeal(): Promise<boolean> {
     const { backend, directory, history, shards, maySeal } = this.#deps;
     if (history.isKept || maySeal?.() === false) return false;
-    // Not asked of the log, whose thread a store that only reads has not started.
     const segmentsBytes = logBytesOf(backend.fileSystem, directory);
     if (segmentsBytes <= longLogBytesMin || !this.#hasRoom) return false;
     return segmentsBytes > sumOf(await Promise.all(shards().map(worthSnapshotBytes)));

@@ -1,7 +1,7 @@
 /** How the log starts: ballots, the superblock's guard over it, and what the report says. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, must } from '../../../../src/runtime/base/index.js';
+import { KiB } from '../../../../src/runtime/base/index.js';
 import type { FileSystem } from '../../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../../src/runtime/kernel/index.js';
 import {
@@ -13,10 +13,8 @@ import {
 } from '../../../../src/storage/wal/index.js';
 import { segmentName } from '../../../../src/storage/wal/segment.js';
 import {
-  findSoundLog,
   type LogDeps,
   type LogStart,
-  resumeLog,
   type StartedLog,
   startLog,
 } from '../../../../src/store/core/log/log-service.js';
@@ -136,6 +134,9 @@ test('a log of yesterday beside the superblock of today has lost its end', async
   const fs = dataFolder();
   await fill(fs, 2);
   const yesterday = fs.clone();
+  const { writer } = start(fs);
+  writer.forceMark();
+  writer.close();
   await fill(fs, 0);
   assert.equal(start(fs.clone()).report.damages, []);
   fs.restoreStale(`/data/log/${segmentName(1)}`, yesterday);
@@ -144,6 +145,15 @@ test('a log of yesterday beside the superblock of today has lost its end', async
     assert.equal([damage?.kind, damage?.blind], ['corrupt', true], 'at every later start, too');
     assert.equal(damage?.lost, [{ stream: commandStream, firstIndex: 3, lastIndex: null }]);
   }
+});
+
+test('a start after a close leaves the segments as they are', async () => {
+  const fs = dataFolder();
+  await fill(fs, 2);
+  const segment = () => Buffer.from(fs.bytesOf(`/data/log/${segmentName(1)}`));
+  const before = segment();
+  await fill(fs, 0);
+  assert.ok(segment().equals(before));
 });
 
 test('a log without its superblock is refused, since nobody knows what was promised', async () => {
@@ -225,56 +235,5 @@ test('another folder than the one the identity is of is refused', async () => {
     'THEMIS_FOLDER_FOREIGN',
   );
 });
-
-const closedLog = {
-  directory,
-  identity,
-  syncMode: 'dsync',
-  segmentBytes,
-  acceptLoss: false,
-} as const;
-
-test('only a log that is closed and applied is found without its thread', async () => {
-  const fs = dataFolder();
-  await fill(fs, 3);
-  const find = (files: FileSystem, appliedIndex: number) =>
-    findSoundLog({ ...closedLog, appliedIndex }, aroundOf(files));
-  const watched = new FaultyFileSystem(fs);
-  assert.is(find(watched, 3)?.report.lastIndex, 3);
-  const changes = watched.calls().filter(({ operation }) => /^(write|sync)/.test(operation));
-  assert.equal(changes, []);
-  assert.equal([find(fs, 2), find(fs, 4)], [null, null]);
-  await appendFourth(fs);
-  assert.is(find(fs, 4), null);
-});
-
-/** Continues a closed log of three commands as its late thread does, and leaves it open. */
-async function appendFourth(fileSystem: FileSystem, attempts = 1): Promise<number> {
-  const [options, around] = [{ ...closedLog, appliedIndex: 3 }, aroundOf(fileSystem)];
-  const found = must(findSoundLog(options, around), 'the log is sound');
-  for (let left = attempts; left > 1; left--) resumeLog(options, found, around).writer.close();
-  const { loop, writer } = resumeLog(options, found, around);
-  const log = new Log(
-    around.memory,
-    around.control,
-    new LogInlineDriver(loop, writer, (task) => task()),
-  );
-  const command = commandOf([{ key: Buffer.from('k4'), value: Buffer.from('v') }]);
-  log.memory.set(command, log.reserve(command.length));
-  log.append(commandStream, 4, found.report.ballot, command.length);
-  await new Promise((resolve) => setImmediate(resolve));
-  return found.report.ballot;
-}
-
-for (const attempts of [1, 2]) {
-  test(`a log resumed at attempt ${attempts} loses nothing in a power cut`, async () => {
-    const fs = dataFolder();
-    await fill(fs, 3);
-    const ballot = await appendFourth(fs, attempts);
-    const { report } = start(fs.crash('drop-unsynced'), { appliedIndex: 3 });
-    assert.equal([report.lastIndex, report.damages, report.torn], [4, [], null]);
-    assert.ok(ballot > 1 && report.ballot > ballot, `${report.ballot} after ${ballot}`);
-  });
-}
 
 test.run();
