@@ -1,4 +1,4 @@
-/** Bugs in the calls beside `tx`, and in the order of updates. */
+/** Bugs in the calls beside `tx`, in async contexts, and in the order of updates. */
 import type { PlantedBug } from './run-planted.js';
 
 const scopes = 'src/api/level/callback-scopes.js';
@@ -29,6 +29,20 @@ export const callbackBugs: readonly PlantedBug[] = [
     find: 'attempt.runAgain();',
     replace: ';',
     ...promise('beside tx: a read that no await leads to'),
+  },
+  {
+    name: 'context: a repeated callback has the context of the first transaction of its tick',
+    file: 'src/api/database/run-transaction.js',
+    find: 'this.#caller.runInAsyncScope(this.#run, this, attempt)',
+    replace: 'this.#run(attempt)',
+    ...promise('async context: callbacks of transactions'),
+  },
+  {
+    name: 'context: a call that waits for the open has the context of the opener',
+    file: 'src/api/level/store-level.js',
+    find: 'deferAsync(inCallerContext(call)',
+    replace: 'deferAsync(call',
+    ...promise('async context: calls that wait for the open of the database'),
   },
   {
     name: 'update: it overtakes an earlier call of its key',

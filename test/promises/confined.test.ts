@@ -10,6 +10,7 @@ runPromises('connect', {
       [
         'traffic names a busy key',
         'watches, leases, sagas and repairs',
+        'the progress of a repair',
         'kept beyond a snapshot of the state',
         'diskBytes of contents',
         'no transaction stays unfinished',

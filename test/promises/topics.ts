@@ -1,6 +1,7 @@
 /** All promises by their full names, in the order in which they run. */
 
 import { ownArguments } from './arguments.js';
+import { asyncContext } from './async-context.js';
 import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
 import { besideTx } from './beside-tx.js';
@@ -40,6 +41,7 @@ import { watch } from './watch.js';
 const sideBySide = [
   'sagas',
   'transactions',
+  'async context',
   'versions',
   'increments',
   'commits',
@@ -68,6 +70,7 @@ export const topics = Object.entries({
   differences,
   transactions,
   'beside tx': besideTx,
+  'async context': asyncContext,
   versions,
   increments,
   commits,

@@ -5,7 +5,7 @@
  * transaction decides the same plan, and passes its writes through the hooks.
  */
 import { checkHolders, type Fence } from '../../protocols/leases/index.js';
-import { compareKeys, must } from '../../runtime/base/index.js';
+import { compareKeys, inCallerContext, must } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { kinds } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -91,7 +91,8 @@ export class CommitCall {
     const { commands, arbitration, expiryClock, calls } = store;
     const beganMs = calls.begin(kinds.transaction);
     const decided = abortable(this.options.signal, (sending) => {
-      const run = () => commands.run({ plan, sending: unlessNoSignal(sending) });
+      const run = () =>
+        commands.run({ plan: inCallerContext(plan), sending: unlessNoSignal(sending) });
       const set = parts.some(({ ttlMs }) => ttlMs !== undefined) && expiryClock?.whenSet();
       const asked = checkHolders(arbitration, this.#fences);
       const sent = set || asked ? Promise.all([set, asked]).then(run) : run();

@@ -1,5 +1,5 @@
 /** Passes the errors of listeners unchanged through work that retries or wraps errors. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { inCallerContext, ThemisError } from '../../runtime/base/index.js';
 
 interface Listeners {
   readonly onProgress?: (progress: never) => void;
@@ -14,7 +14,7 @@ export async function withOwnErrors<Options extends Listeners, T>(
   const thrown: unknown[] = [];
   const guarded = { ...options };
   for (const name of ['onProgress', 'onLost'] as const) {
-    const listener = options[name];
+    const listener = inCallerContext(options[name]);
     if (typeof listener !== 'function') continue;
     const guard = (...values: [never]): void => {
       try {

@@ -1,6 +1,6 @@
 /** Sends the write of a module as a command, if the module can compute it from stored values. */
 import { brokenFence, checkHolders, type Fence } from '../../protocols/leases/index.js';
-import { assert, isThemisError } from '../../runtime/base/index.js';
+import { assert, inCallerContext, isThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { kinds } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -82,7 +82,7 @@ class PlannedWrite<T> {
     const decided = abortable(signal, async (sending) => {
       const waits = [expiryClock?.whenSet(), checkHolders(arbitration, this.#fences)];
       if (waits.some(Boolean)) await Promise.all(waits);
-      return commands.run({ plan: this.#plan, sending: unlessNoSignal(sending) });
+      return commands.run({ plan: inCallerContext(this.#plan), sending: unlessNoSignal(sending) });
     });
     const { kind } = await this.#timed(decided);
     assert(kind !== 'stale', 'the store corrects the assumptions of a plan');

@@ -24,7 +24,7 @@ import type {
   TransactionOperation,
   TransactionWork,
 } from '../../protocols/transaction/index.js';
-import { codeOf, must, ThemisError } from '../../runtime/base/index.js';
+import { callerContext, codeOf, must, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { excuse, kinds } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -158,6 +158,8 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   readonly #call: TransactionCall<K, V, T>;
   readonly #terms: TransactionTerms;
   readonly #outcome = Promise.withResolvers<T>();
+  /** For the callback and the listeners: a store retries and answers transactions in groups. */
+  readonly #caller = callerContext();
   /** The run of another store's transaction, if its callback makes this call. */
   readonly #outer = ownScope();
   /** The run of another transaction, if this call has its context. */
@@ -193,7 +195,7 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
 
   general(): TransactionWork<T> {
     return {
-      run: (attempt) => this.#run(attempt),
+      run: (attempt) => this.#caller.runInAsyncScope(this.#run, this, attempt),
       commit: (attempt) => this.#commit(attempt),
       protocol: this.#terms.protocol,
     };
@@ -215,7 +217,8 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   /** A listener that throws fails the call, although it has committed. */
   resolve(result: T): void {
     try {
-      this.#latest?.writes.committed();
+      const writes = this.#latest?.writes;
+      if (writes !== undefined) this.#caller.runInAsyncScope(writes.committed, writes);
       this.#outcome.resolve(result);
     } catch (error) {
       this.#outcome.reject(error);

@@ -11,7 +11,13 @@ import {
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
-import { assert, harmless, invalid, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  harmless,
+  inCallerContext,
+  invalid,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import type { EncodingOption } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { ValueStat } from '../../store/contract/index.js';
@@ -335,7 +341,7 @@ export class ThemisSublevel<Parent, K, V>
 
   override defer(call: () => void, options?: AbstractDeferOptions): void {
     const followsParent = super.status === 'open' || this.#canSkipOpen;
-    if (!followsParent) super.defer(call, options);
+    if (!followsParent) super.defer(inCallerContext(call), options);
     else if (this.status === 'opening')
       this.#parent.defer(() => this.defer(call, options), options);
     else if (options?.signal?.aborted !== true) {
@@ -350,7 +356,7 @@ export class ThemisSublevel<Parent, K, V>
       return this.status === 'opening' ? this.#parent.deferAsync(call, options) : call();
     }
     // The close of the database waits for the calls that wait for a postopen hook.
-    const deferred = () => super.deferAsync(call, options);
+    const deferred = () => super.deferAsync(inCallerContext(call), options);
     return this.#root.status === 'open' ? this.#running.run(deferred) : deferred();
   }
 

@@ -3,9 +3,15 @@
  * conditional write. Updates that wait for that latch, with no other call on the key between them,
  * form a group, and run in one transaction, in call order.
  */
-import { AsyncResource } from 'node:async_hooks';
 import { nameOf } from '../../protocols/transaction/index.js';
-import { codeOf, Deferred, invalid, must } from '../../runtime/base/index.js';
+import {
+  type CallerContext,
+  callerContext,
+  codeOf,
+  Deferred,
+  invalid,
+  must,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { atEndOfTick } from '../../runtime/io/index.js';
 import { excuse } from '../../runtime/slo/index.js';
@@ -41,7 +47,7 @@ interface WaitingUpdate {
   /** Makes the update in a transaction of its own. */
   readonly runAlone: () => Promise<unknown>;
   /** The caller's async context, for `change` and the hooks. */
-  readonly context: AsyncResource;
+  readonly context: CallerContext;
   readonly result: Deferred<unknown>;
 }
 
@@ -84,7 +90,7 @@ export class UpdateGroups {
     if (this.#store.order.isNext([key]) || !mayShare(update)) {
       return this.#inOrder(key, update, runAlone);
     }
-    const context = new AsyncResource('ThemisUpdate');
+    const context = callerContext();
     const member = { update, runAlone, context, result: new Deferred<unknown>() };
     const group = this.#open.get(nameOf(key));
     const leave = group?.join() ?? null;

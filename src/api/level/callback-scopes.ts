@@ -10,7 +10,7 @@
  * if it is inherited, and also current or awaited.
  */
 
-import { AsyncLocalStorage, type AsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   type Attempt,
   endedError,
@@ -18,7 +18,13 @@ import {
   type OutcomeReceiver,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { harmless, type KeyRange, must, Waiters } from '../../runtime/base/index.js';
+import {
+  type CallerContext,
+  harmless,
+  type KeyRange,
+  must,
+  Waiters,
+} from '../../runtime/base/index.js';
 import { atEndOfTick } from '../../runtime/io/index.js';
 import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
 
@@ -77,7 +83,7 @@ export function inheritedScope(transactions: Transactions): CallbackScope | null
 }
 
 /** Runs a part of a callback in the async context of another caller, and still in its scope. */
-export function inContextOf<T>(caller: AsyncResource, work: () => T): T {
+export function inContextOf<T>(caller: CallerContext, work: () => T): T {
   const scope = callbackContext.getStore();
   return caller.runInAsyncScope(scope ? () => callbackContext.run(scope, work) : work);
 }

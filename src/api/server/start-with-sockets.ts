@@ -10,7 +10,7 @@ import {
 } from '../../cluster/member/index.js';
 import { nodeMachine } from '../../cluster/replica/index.js';
 import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../../network/discovery/index.js';
-import { hostPortOf } from '../../runtime/base/index.js';
+import { hostPortOf, inCallerContext } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { EventLog } from '../../runtime/events/index.js';
 import {
@@ -49,7 +49,7 @@ export async function startWithSockets(
   const { certificates, directory: given, engine } = validateNodeOptions(options);
   const directory = pinnedIn(given);
   const auditPath = join(directory, auditFileName);
-  const { callFailed = () => undefined } = options;
+  const callFailed = inCallerContext(options.callFailed ?? (() => undefined));
   checkAddon(engine?.kernel);
   requireNotedArchive(directory, engine ?? {});
   const machine = nodeMachine(engine?.kernel);
@@ -64,7 +64,7 @@ export async function startWithSockets(
   }
   const archiver = await Archiver.of(directory, engine ?? {}, { ...nodeRuntime(), clock, timers });
   const events = new EventLog(clock);
-  if (options.onEvent !== undefined) events.subscribe(options.onEvent);
+  if (options.onEvent !== undefined) events.subscribe(inCallerContext(options.onEvent));
   const links = await GrpcLinks.open({
     auditPath,
     bounds: connectionBounds(),

@@ -287,7 +287,7 @@ export class Dispatcher {
       if (worker === undefined || !isWanted) run.release();
       // The table ignores this failure if the job was removed or replaced since its claim.
       else if (payload?.[0] !== state.token) run.fail('The stored job cannot be read.', true);
-      else if (run.outcome === null) void run.start(worker.handle, payload[1]);
+      else if (run.outcome === null) void run.start(worker, payload[1]);
     }
   }
 

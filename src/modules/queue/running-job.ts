@@ -1,5 +1,5 @@
 /** One run of a job, from its claim to its outcome: the handler, its signal and its time limit. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { type CallerContext, ThemisError } from '../../runtime/base/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { describeFailure } from './failure.js';
 import type { ClaimedJob } from './job-step.js';
@@ -8,6 +8,11 @@ import type { RunLabel, RunMeter } from './metrics.js';
 import type { QueueJob } from './types.js';
 
 export type JobHandler = (job: QueueJob<never>) => unknown;
+
+interface JobWorker {
+  readonly handle: JobHandler;
+  readonly context: CallerContext;
+}
 
 export interface RunSetting extends Timing {
   readonly policy: QueuePolicy;
@@ -27,6 +32,8 @@ export class RunningJob {
   readonly #setting: RunSetting;
   /** Node.js creates the signal at its first use, which costs more than the rest of a run. */
   readonly #controller = new AbortController();
+  /** Null until the start; only the handler gets the signal. */
+  #context: CallerContext | null = null;
   #timer: TimerHandle | null = null;
   #timeout: ThemisError | null = null;
   #isFinal = false;
@@ -39,10 +46,11 @@ export class RunningJob {
   }
 
   /** Never rejects. */
-  async start(handle: JobHandler, data: unknown): Promise<void> {
+  async start({ handle, context }: JobWorker, data: unknown): Promise<void> {
     const { timers, policy } = this.#setting;
     const { id, state } = this.job;
     const controller = this.#controller;
+    this.#context = context;
     if (policy.timeoutMs < Infinity) {
       this.#timer = timers.after(policy.timeoutMs, () => this.#timeOut());
     }
@@ -60,7 +68,8 @@ export class RunningJob {
         },
       };
       // A handler may clone all fields but the signal, to send them to a thread.
-      await handle(Object.defineProperty(job, 'skipRetries', { enumerable: false }));
+      Object.defineProperty(job, 'skipRetries', { enumerable: false });
+      await context.runInAsyncScope(handle, undefined, job);
       // A handler may return early because of its signal.
       if (this.#timeout === null) this.#end({ kind: 'succeeded' }, 'succeeded');
       else this.fail(this.#timeout);
@@ -69,8 +78,10 @@ export class RunningJob {
     }
   }
 
-  abort(): void {
-    this.#controller.abort();
+  abort(reason?: ThemisError): void {
+    const abort = () => this.#controller.abort(reason);
+    if (this.#context === null) abort();
+    else this.#context.runInAsyncScope(abort);
   }
 
   fail(thrown: unknown, isFinal = this.#isFinal): void {
@@ -93,7 +104,7 @@ export class RunningJob {
     this.#timeout = new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
     const graceMs = Math.min(policy.timeoutMs, policy.claimMs);
     this.#timer = timers.after(graceMs, () => this.fail(this.#timeout));
-    this.#controller.abort(this.#timeout);
+    this.abort(this.#timeout);
   }
 
   #end(outcome: RunOutcome, label: RunLabel): void {

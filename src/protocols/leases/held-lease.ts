@@ -3,7 +3,7 @@
  * arbiter from when it decided that request. So the signal aborts before the lease can be granted
  * again.
  */
-import { assert, harmless, type ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, inCallerContext, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { type LeaseGrant, validMsOf } from './acquire.js';
@@ -35,6 +35,7 @@ export class HeldLease implements Lease {
   readonly #deps: HeldLeaseDeps;
   readonly #validMs: number;
   readonly #abort = new AbortController();
+  readonly #fire = inCallerContext((reason: ThemisError) => this.#abort.abort(reason));
   readonly #renewals: TimerHandle;
   #expiry: TimerHandle | null = null;
   #untilMs = Number.NEGATIVE_INFINITY;
@@ -128,7 +129,7 @@ export class HeldLease implements Lease {
     this.#renewals.cancel();
     this.#expiry?.cancel();
     this.#deps.ended(this, release);
-    this.#abort.abort(reason);
+    this.#fire(reason);
   }
 }
 

@@ -8,7 +8,14 @@
  *   coordinator nor a function that it called can write.
  * - At most one call is awaited at a time.
  */
-import { assert, invalid, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  inCallerContext,
+  invalid,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { isOutage, type Timing } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
 import type { CheckedStep, CompensationContext, StepTransactionOptions } from './definition.js';
@@ -51,7 +58,7 @@ export class Coordinator<Tx> {
   #record: SagaRecord;
   #turnAtLastBeat = 0;
   /** Interrupts the function that is being called. */
-  #stop: AbortController | null = null;
+  #stop: ((reason: ThemisError) => void) | null = null;
   /** The `turn` of the last call if it may have taken effect; null if it certainly failed. */
   #calledTurn: number | null = null;
   /** Adds a note about the last call to the record, in the write of its outcome. */
@@ -110,7 +117,7 @@ export class Coordinator<Tx> {
     // If the call has returned meanwhile, this coordinator may have changed `turn` itself.
     if (isOwn || stop !== this.#stop) return;
     const message = `Another process has taken saga ${id} over; end this call.`;
-    stop?.abort(new ThemisError('THEMIS_TRANSACTION_ENDED', message));
+    stop?.(new ThemisError('THEMIS_TRANSACTION_ENDED', message));
   }
 
   /** Returns the steps if a call for this record began and its outcome is unrecorded; else none. */
@@ -131,14 +138,16 @@ export class Coordinator<Tx> {
     this.#deps.closing.check();
     const { timeoutMs } = step;
     const { closing, timers, database } = this.#deps;
-    const stop = new AbortController();
+    const controller = new AbortController();
+    const { signal } = controller;
+    const stop = inCallerContext((reason: unknown) => controller.abort(reason));
     const stopped = new Promise<never>((_, reject) => {
-      stop.signal.addEventListener('abort', () => reject(stop.signal.reason), { once: true });
+      signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     });
-    const ignore = closing.listen((error) => stop.abort(error));
+    const ignore = closing.listen(stop);
     const timer = timers.after(timeoutMs, () => {
       const message = `It took longer than ${timeoutMs} ms.`;
-      stop.abort(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
+      stop(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
     });
     this.#stop = stop;
     this.#calledTurn = record.turn;
@@ -146,7 +155,7 @@ export class Coordinator<Tx> {
     this.#lastThrown = undefined;
     const own: CallTransaction = { hasBegun: false, hasWritten: false, running: new Set() };
     try {
-      const context = this.#contextOf(record, step, stop.signal, own);
+      const context = this.#contextOf(record, step, signal, own);
       const call = () => Promise.race([callOf(kind, step, context), stopped]);
       const onWrite = () => {
         own.hasWritten = true;
@@ -165,7 +174,7 @@ export class Coordinator<Tx> {
       this.#lastThrown = error;
       if (own.hasWritten && !own.hasBegun)
         this.#mark = (one) => ({ ...one, unsureStep: step.name });
-      return { kind: 'failed', ...storedFailure(what, error), isInDoubt: stop.signal.aborted };
+      return { kind: 'failed', ...storedFailure(what, error), isInDoubt: signal.aborted };
     } finally {
       this.#stop = null;
       timer.cancel();

@@ -8,7 +8,15 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { assert, harmless, invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  type CallerContext,
+  callerContext,
+  harmless,
+  invalid,
+  isThemisError,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
 import { Closing } from './closing.js';
@@ -52,6 +60,12 @@ interface RunningSaga<Tx> {
   readonly ended: Promise<SagaRecord | null>;
 }
 
+interface RegisteredSaga<Tx> {
+  readonly steps: readonly CheckedStep<Tx>[];
+  /** Resumed sagas run in the context of `register`, because any request may cause a scan. */
+  readonly context: CallerContext;
+}
+
 /** The last observed progress of another process's saga, and when it was first seen. */
 interface SeenSaga {
   readonly progress: string;
@@ -66,7 +80,7 @@ interface SeenSaga {
 export class Sagas<Tx> {
   readonly #deps: SagasDeps<Tx>;
   readonly #closing: Closing;
-  readonly #steps = new Map<string, readonly CheckedStep<Tx>[]>();
+  readonly #registered = new Map<string, RegisteredSaga<Tx>>();
   readonly #running = new Map<string, RunningSaga<Tx>>();
   /** Sagas whose first record is being written, or read. */
   readonly #beginning = new Map<string, Promise<SagaRecord>>();
@@ -89,9 +103,9 @@ export class Sagas<Tx> {
   /** Throws THEMIS_CONFIG_INVALID. Resumes the unfinished sagas of this name. */
   register(name: string, definition: SagaDefinition<unknown, Record<string, unknown>, Tx>): void {
     const steps = checkedSteps(name, definition);
-    if (this.#steps.has(name)) throw invalid(`Saga ${name} is registered already.`);
-    const isFirst = this.#steps.size === 0;
-    this.#steps.set(name, steps);
+    if (this.#registered.has(name)) throw invalid(`Saga ${name} is registered already.`);
+    const isFirst = this.#registered.size === 0;
+    this.#registered.set(name, { steps, context: callerContext() });
     if (isFirst) {
       const timer = this.#deps.timers.every(limits.sagaPollMs, () => {
         if (!this.#deps.isAlone) this.#beat();
@@ -111,7 +125,7 @@ export class Sagas<Tx> {
    */
   async run(name: string, input: unknown, id: string): Promise<Record<string, unknown>> {
     checkName('The id of a saga', id);
-    const steps = this.#steps.get(name);
+    const steps = this.#registered.get(name)?.steps;
     if (steps === undefined) throw invalid(`Saga ${name} is not registered; register it first.`);
     const isHere = this.#running.has(id) || this.#beginning.has(id);
     if (!isHere && this.#running.size + this.#beginning.size >= limits.sagasAtOnce) {
@@ -297,12 +311,12 @@ export class Sagas<Tx> {
       const record = decodeRecord(bytes);
       const { id, name, state } = record;
       const isHere = this.#running.has(id) || this.#beginning.has(id);
-      const steps = this.#steps.get(name);
+      const registered = this.#registered.get(name);
       const isFull = this.#running.size >= limits.sagasAtOnce;
-      if (steps === undefined || !isCalled(state) || isFull || isHere) continue;
+      if (registered === undefined || !isCalled(state) || isFull || isHere) continue;
       if (!this.#isAbandoned(record, seen)) continue;
       // One failed claim does not block the others; the next scan retries it.
-      const done = this.#claim(record, steps).catch((error: unknown) => {
+      const done = this.#claim(record, registered).catch((error: unknown) => {
         if (isThemisError(error, 'THEMIS_READ_ONLY')) this.#refusal = error;
         else warnOfResumption(error);
       });
@@ -340,7 +354,7 @@ export class Sagas<Tx> {
   }
 
   /** Of several competing processes, exactly one gets the saga. */
-  async #claim(seen: SagaRecord, steps: readonly CheckedStep<Tx>[]): Promise<void> {
+  async #claim(seen: SagaRecord, { steps, context }: RegisteredSaga<Tx>): Promise<void> {
     const { database, clock, runner } = this.#deps;
     const isSame = JSON.stringify(steps.map(nameOf)) === JSON.stringify(seen.steps);
     const event: SagaEvent = isSame
@@ -360,7 +374,8 @@ export class Sagas<Tx> {
     };
     const isOutcomeLost = (error: unknown) => isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN');
     const claimed = await repeat(this.#closing, () => database.update(claim), isOutcomeLost);
-    if (claimed !== null && !this.#closing.isClosed) this.#start(claimed, steps);
+    if (claimed === null || this.#closing.isClosed) return;
+    context.runInAsyncScope(() => this.#start(claimed, steps));
   }
 }
 

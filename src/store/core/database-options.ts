@@ -1,6 +1,6 @@
 /** Validates the options of a database and makes their paths absolute. */
 import { relative, resolve } from 'node:path';
-import { refuseSecretAsPath, ThemisError } from '../../runtime/base/index.js';
+import { inCallerContext, refuseSecretAsPath, ThemisError } from '../../runtime/base/index.js';
 import {
   isUrl,
   optionMeantBy,
@@ -12,7 +12,9 @@ import { canonicalPath, pinnedIn, withSlashes } from '../../runtime/io/index.js'
 
 /** Drops options that resemble none. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
-  return Object.freeze(wholePaths(validateOptions(absolute(location), knownOptions(options))));
+  const validated = wholePaths(validateOptions(absolute(location), knownOptions(options)));
+  const onEvent = inCallerContext(validated.onEvent);
+  return Object.freeze({ ...validated, ...(onEvent && { onEvent }) });
 }
 
 type PathOptions = Pick<ThemisOptions, 'devices' | 'spares' | 'archive' | 'archiveKeyFile' | 'slo'>;
