@@ -20,7 +20,7 @@ import type { Pod } from './pod.js';
 
 const chart = pathOf('deploy/helm');
 /** The commit of the previous release. */
-const released = '92ebf6cd7';
+const released = 'f554c62b8';
 const hosts = new Hosts();
 const plane = await ControlPlane.start(hosts);
 const kubelet = new Kubelet(hosts, plane);

@@ -160,7 +160,7 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   await old.run('settle', shards);
 }
 
-/** The release kept two copies of a large value. Background work has given each node one since. */
+/** Each of three nodes has a copy of every large value. */
 async function verifyAllCopies(current: Build, stopped: NodeProcess): Promise<void> {
   const copy = `${stopped.folder}-alone`;
   cpSync(stopped.folder, copy, { recursive: true });

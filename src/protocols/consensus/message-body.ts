@@ -33,7 +33,6 @@ export const typeNumbers = {
   transfer: 10,
   snapshot: 11,
   snapshotProgress: 12,
-  stateHash: 13,
   rangeQuery: 14,
   rangeAnswer: 15,
 } as const satisfies Record<Message['type'], number>;
@@ -69,8 +68,6 @@ export function bodyBytes(message: Message): number {
       return 48 + message.bytes.length;
     case 'snapshotProgress':
       return 17;
-    case 'stateHash':
-      return 16;
     case 'rangeQuery':
     case 'rangeAnswer':
       return 12 + message.body.length;
@@ -95,11 +92,6 @@ export function putBody(writer: FieldWriter, message: Message, kernel: Kernel): 
       break;
     case 'snapshot':
       putSnapshot(writer, message);
-      break;
-    case 'stateHash':
-      writer.u64(message.index);
-      writer.u32(Number(message.hash & 0xffff_ffffn));
-      writer.u32(Number(message.hash >> 32n));
       break;
     case 'prepare':
       writer.u64(message.lastBallot);
@@ -163,12 +155,6 @@ export function takeBody(
       return takeAccept(reader, group, ballot, kernel);
     case 'snapshot':
       return takeSnapshot(reader, group, ballot);
-    case 'stateHash': {
-      reader.check(ballot === 0, 'a state hash has no ballot');
-      const index = next();
-      const low = BigInt(reader.u32());
-      return { type, group, index, hash: (BigInt(reader.u32()) << 32n) | low };
-    }
     case 'prepare':
       return { type, group, ballot, lastBallot: next(), lastIndex: next(), commitIndex: next() };
     case 'nack':

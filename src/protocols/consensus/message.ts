@@ -8,7 +8,6 @@
  *   transfer                           the leader asks the receiver to take over
  *   snapshot -> snapshotProgress       state for a member whose entries are gone
  *   rangeQuery -> rangeAnswer          between any two members, for a damaged state; no ballot
- *   stateHash                          sent only by 0.5.0, and ignored
  *
  * A ballot that is lower than the receiver's promise is answered with a nack that names it.
  */
@@ -25,7 +24,7 @@ export interface Envelope {
   readonly message: Message;
 }
 
-export type Message = Heartbeat | StateHashMessage | GroupMessage;
+export type Message = Heartbeat | GroupMessage;
 
 /** A node's report of its connectivity, which decides whether it may lead (Omni-Paxos, BLE). */
 export interface Heartbeat {
@@ -42,19 +41,10 @@ export interface Heartbeat {
   readonly heard: readonly number[];
   /** The sender's log makes progress: it may lead. */
   readonly fit: boolean;
-  /** `resting` announces a longer interval. Absent in releases that have only one interval. */
+  /** `resting` announces a longer interval. Absent from a node that has only one interval. */
   readonly pace?: 'usual' | 'resting';
   /** The sender has long work ahead, so its next heartbeat gets the longest timeout. */
   readonly isBusy?: true;
-}
-
-/** Nodes of 0.5.0 send it after a snapshot. It is decoded, because its packet has other messages. */
-export interface StateHashMessage {
-  readonly type: 'stateHash';
-  readonly group: number;
-  readonly index: number;
-  /** 64 bits. */
-  readonly hash: bigint;
 }
 
 export type OfGroup<Kind> = Kind & { readonly group: number; readonly ballot: Ballot };

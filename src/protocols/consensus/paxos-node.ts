@@ -203,7 +203,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
       return;
     }
     const hosted = this.#hosted.get(message.group);
-    if (hosted === undefined || message.type === 'stateHash') return;
+    if (hosted === undefined) return;
     const { membership } = hosted.replica;
     if (!mayEnter(from, message, membership)) return;
     if (from.incarnation > incarnationOf(from.node, membership)) {

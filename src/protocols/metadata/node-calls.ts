@@ -10,7 +10,7 @@ export interface JoinRequest {
   /** The node's previous number and incarnation, if its folder still records them. */
   readonly former: MemberName | null;
   readonly featureLevel: number;
-  /** Stays the same until the node has stored its name. Empty from the previous release. */
+  /** Stays the same until the node has stored its name. */
   readonly requestId: string;
 }
 

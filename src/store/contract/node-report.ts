@@ -23,8 +23,6 @@ export interface NodeReport {
   readonly shards?: readonly ShardHealthReport[];
   /** The oldest lease of the node's callers. */
   readonly oldestSnapshot?: OldestSnapshot | null;
-  /** Always true. Clients of the previous release restore only if every node sends it. */
-  readonly hasVersionFloors?: boolean;
   readonly version?: string;
   readonly phase?: 'starting' | 'ready' | 'draining' | 'stopped';
   /** Wall time of its first report in the phase `draining`. */

@@ -6,7 +6,7 @@
  *   "1:52,2:17"                  the same without a tag
  *   "52"                         the only shard of the range, without a tag
  *
- * Further parts have the form of a shard, so that the previous release reads them:
+ * Further parts have the form of a shard:
  *
  *   999999998      the era (runs.ts), unless it is 0
  *   990000000 + n  the id of the run of the n-th version, unless it equals the era

@@ -159,12 +159,10 @@ const rows: readonly {
     },
   },
   {
-    what: 'a state hash of an index that is not reached, and a group that is not here',
+    what: 'a group that is not here',
     arrival: ({ leader, follower }) => {
-      const hash = { type: 'stateHash', group: 0, index: 5_000, hash: 5n } as const;
       const other = { ...accept(futureBallot(leader), 0, 0), group: 77 };
-      const packets = [hash, other].map((message) => packetOf(leader, follower, message));
-      return { at: follower, packets };
+      return { at: follower, packets: [packetOf(leader, follower, other)] };
     },
   },
 ];

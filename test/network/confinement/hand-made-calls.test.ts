@@ -239,7 +239,7 @@ for (const who of ['admin', 'shop'] as const) {
       const failure = await caller.call(methods.commit, named);
       if (failure !== null) throw failure;
     };
-    const increment = { kind: 'increment', key: b(key), by: 1, expiresMs: undefined } as const;
+    const increment = { key: b(key), by: 1, expiresMs: undefined };
     const steps: Step[] = [
       { ...increment, type: 'add', min: -Infinity, max: Infinity },
       { type: 'put', key: b(key), value: b('1') },
@@ -253,7 +253,6 @@ for (const who of ['admin', 'shop'] as const) {
       caller.call(methods.writeInSession, shard, client, 1, 0, [{ type: 'del', key: b(key) }]),
       caller.call(methods.clearUpTo, shard, 1, [b(key)]),
       commit('two-phase', part),
-      caller.call(methods.earlierCommand, shard, number, increment),
       ...steps.map((step) => {
         return caller.call(methods.command, shard, number, { steps: [step], wantsVersion: false });
       }),

@@ -48,15 +48,11 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   leaveTurn: 'ticket:6',
   checkTracked: '<a> {gte:<a>}',
   prepareTracked: 'transaction:"a" <a> {gte:<a>} <b> ticket:6',
-  prepareCommit: 'transaction:"a" <a> <b>',
   decideCommit: 'transaction:"a"',
   stageCommit: 'transaction:"a"',
   forgetCommit: 'transaction:"a"',
-  isCommitted: 'transaction:"a"',
   areCommitted: 'transaction:"a" transaction:"b"',
-  isStaged: 'transaction:"b"',
   areStaged: 'transaction:"a" transaction:"b"',
-  finishCommit: 'transaction:"a"',
   finishCommits: 'transaction:"a" transaction:"b"',
   askVoter: 'transaction:"a"',
   unfinishedCommits: '{}',
@@ -99,7 +95,6 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   scanShards: '{gte:<a> lt:<z> reverse:true}',
   joinShards: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
   keyOfValue: 'manifest:<manifest>',
-  earlierCommand: 'writeSession:200 transaction:"a" <c> <a> <b> <n>',
   command: 'writeSession:200 transaction:"a" <c> <a> <b> <n> <d> <e> <r>',
   commandAtOwner: '<c> <a> <b> <n> <d> <e> <r>',
 };
@@ -111,7 +106,7 @@ test('a row lists the keys, ranges and shared names in its arguments', () => {
 test('reads that name their own versions are refused, since no leader would validate them', () => {
   const body = bodyReader(Buffer.from('8201010161c80101016100c901', 'hex'));
   const refused = (error: unknown) => isThemisError(error, 'THEMIS_MESSAGE_INVALID');
-  assert.throws(() => targetsOf(must(methodOf(72), 'it has a row'), body), refused);
+  assert.throws(() => targetsOf(must(methodOf(121), 'it has a row'), body), refused);
 });
 
 test.run();

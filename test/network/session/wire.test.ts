@@ -7,8 +7,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Caller } from '../../../src/network/frames/index.js';
-import { atShard, proxyOf } from '../../../src/network/session/calls/binding.js';
-import type { EarlierCommand } from '../../../src/network/session/calls/command-codecs.js';
 import { methods } from '../../../src/network/session/calls/table.js';
 import {
   askNodes,
@@ -45,13 +43,6 @@ const connect = () => recorder.connect(serveNode);
 const node = new RemoteNode({ ...loop, number: 1, connect, lost: () => undefined });
 const shard = new RemoteShard(node, 130);
 const { commits, coordinator, moves, values } = shard;
-/** The calls that only the previous release sends. */
-const earlier = proxyOf(
-  'earlierCommits',
-  atShard(async (work) => work(node.caller()), 130),
-);
-const earlierCommand = (sequence: number, command: EarlierCommand) =>
-  node.caller().call(methods.earlierCommand, 130, { session: 200, sequence, name: 'a' }, command);
 const command: ShardCommand = {
   wantsVersion: true,
   steps: [
@@ -86,7 +77,6 @@ const point = { ballot: 3, version: 300 };
 const put = { type: 'put', key: b('a'), value: b('1'), expiresMs: 5_000 } as const;
 const operations = [put, asInternal({ type: 'del', key: b('b') } as const)];
 const large = { type: 'blob', key: b('c'), value: b('manifest') } as const;
-const untracked = { tracked: null };
 const tracked = { tracked: { ...point, keys: ['a'], spans: [span] } };
 const part = { reads: { ...tracked, expiresMs: 7 }, operations, ticket: 6 };
 const fragment = { blob: 200, stripe: 1, number: 2 };
@@ -172,7 +162,6 @@ const shardSteps: Steps = {
   },
   mark: () => shard.mark(),
   confirm: () => shard.confirm(),
-  promised: () => node.caller().call(methods.promised, 130),
   clear: () => Promise.all([shard.clear(300, range), shard.clear(300, keys)]),
   'unnamed values': () => Promise.all([shard.unnamedValues([1, 200]), shard.unnamedValues([1])]),
   'repair values': () => shard.repairValues('scrub', { after: 1, value: 2, stripes: 3 }),
@@ -185,18 +174,14 @@ const shardSteps: Steps = {
 const commitSteps: Steps = {
   track: () => commits.track({ keys, span, withVersions: true, keepMs: 2_000 }),
   turn: async () => commits.leaveTurn((await commits.takeTurn({ keys: ['a'], spans: [] })) ?? 0),
-  check: () => Promise.all([commits.checkReads(tracked), earlier.checkReads(untracked)]),
+  check: () => commits.checkReads(tracked),
   prepare: () => commits.prepare('a', { ...part, home: 1 }),
-  'prepare untracked': () => {
-    return earlier.prepare('a', { reads: untracked, operations, ticket: null, home: null });
-  },
   decide: () => commits.decide('a', [2, 130]),
   stage: () => commits.stage('a', 1, [2, 130]),
   forget: () => commits.forget('a'),
-  committed: () => Promise.all([earlier.areCommitted(['a']), commits.areCommitted(['a', 'b'])]),
-  staged: () => Promise.all([earlier.areStaged(['b']), commits.areStaged(['a', 'b'])]),
-  finish: () =>
-    Promise.all([earlier.finishAll([end('a')]), commits.finishAll(['a', 'b'].map(end))]),
+  committed: () => commits.areCommitted(['a', 'b']),
+  staged: () => commits.areStaged(['a', 'b']),
+  finish: () => commits.finishAll(['a', 'b'].map(end)),
   vote: () => commits.ask('a', { kind: 'attempt', number: 2, verdict: 'commit' }),
   parts: () => commits.parts({ id: 'a' } as never),
   resolve: () => commits.resolve('a'),
@@ -445,15 +430,6 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
       return shard.joinRanges({ ranges, join, recordsMax: 3, condition });
     },
     'open commands': () => shard.openCommands(),
-    'conditional commands': () => {
-      const conditions = [{ key: b('c'), version: 200 }];
-      const command = { kind: 'writeIf', conditions, operations, wantsVersion: true } as const;
-      return Promise.all([1, 2, 3, 4].map((sequence) => earlierCommand(sequence, command)));
-    },
-    increments: () => {
-      const command = { kind: 'increment', key: b('n'), by: -3, expiresMs: 5_000 } as const;
-      return Promise.all([5, 6, 7].map((sequence) => earlierCommand(sequence, command)));
-    },
     'the key of a value': () => node.keyOfValue(b('manifest')),
     commands: () => {
       const send = (sequence: number) =>

@@ -66,11 +66,9 @@ test('an unknown type is refused', () => {
   }
 });
 
-test('a heartbeat and a state hash have no ballot', () => {
+test('a heartbeat has no ballot', () => {
   const heartbeat = encode(randomEnvelope(random, 'heartbeat').message);
   assert.throws(() => decode(heartbeat, typeNumbers.heartbeat), isRefused('of no group'));
-  const hash = encode(randomEnvelope(random, 'stateHash').message);
-  assert.throws(() => decode(hash, typeNumbers.stateHash), isRefused('no ballot'));
 });
 
 test('holes are in order, apart, and not behind the end of the log', () => {

@@ -27,7 +27,6 @@ export const messageTypes = [
   'transfer',
   'snapshot',
   'snapshotProgress',
-  'stateHash',
   'rangeQuery',
   'rangeAnswer',
 ] as const satisfies readonly Message['type'][];
@@ -133,13 +132,7 @@ function randomMessage(random: RandomStream, type: Message['type']): Message {
     case 'rangeQuery':
     case 'rangeAnswer':
       return { ...common, type, id: next(), body: randomBytes(random, random.below(60)) };
-    case 'stateHash':
-      return { type, group: common.group, index: next(), hash: randomHash(random) };
   }
-}
-
-function randomHash(random: RandomStream): bigint {
-  return (BigInt(random.u32()) << 32n) | BigInt(random.u32());
 }
 
 function randomPart(random: RandomStream) {

@@ -270,7 +270,6 @@ test('former incarnations, strangers and letters to others are not listened to',
     receive(transfer(0), { to: 3 }),
     receive(transfer(0), { toIncarnation: 2 }),
     receive(transfer(8)),
-    receive({ type: 'stateHash', group: 0, index: 1, hash: 1n }, from(2, 1)),
     receive({ type: 'heartbeat', boot: 1, sequence: 1, echo: 0, heard: [], fit: true }, from(2, 7)),
   ];
   for (const [i, event] of dropped.entries()) {

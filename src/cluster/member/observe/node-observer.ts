@@ -303,7 +303,6 @@ export class NodeObserver {
       segmentBytes: engine?.node.report.segmentBytes,
       directory: isStarting || owner !== undefined ? undefined : reportedDirectory(record.current),
       split: this.#slots.report(),
-      hasVersionFloors: true,
       audit: engine?.node.audit,
       copies: engine?.node.copies,
       applications: this.#applications.report(),

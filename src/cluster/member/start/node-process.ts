@@ -334,7 +334,7 @@ export class NodeProcess implements RunningNode, NodeContext {
         this.#served.serve(port, guard, caller ? () => this.#failover.admit(caller) : undefined);
       },
       introduce: async (other) => {
-        // A nameless probe of the previous release has no level. A join has its own check.
+        // A nameless probe changes nothing, and a join has its own check.
         if (other.membership !== null || other.plan !== null) this.gossip.admit(other);
         await this.#onIntroduction(other);
         // Otherwise an empty folder could join any cluster that lists its address.

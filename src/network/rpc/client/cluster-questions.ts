@@ -20,7 +20,7 @@ export interface KnownCluster {
   readonly clusterId: string;
   readonly nodes: readonly NodeRecord[];
   readonly shards: readonly Shard[];
-  /** The cluster's feature level; 0 from a node of an earlier release. */
+  /** The cluster's feature level; 0 from a node before 0.6.0. */
   readonly level: number;
   /** Only on request. */
   readonly welcome?: Welcome;

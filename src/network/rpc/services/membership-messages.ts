@@ -53,8 +53,6 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
       return { group, epoch, voters: [...voters], learners: [...learners] };
     }),
     fragments,
-    // The previous release splits no shard unless every node sends this.
-    splitsShards: true,
     featureLevel,
     hasArchive: introduction.hasArchive === true,
     journals: [...journals],

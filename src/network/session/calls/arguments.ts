@@ -184,22 +184,16 @@ export const command = argument(commands.command, ({ steps }) => {
     return step.type === 'add' ? keyTarget(step.key) : readTarget(step.key);
   });
 });
-export const earlierCommand = argument(commands.earlierCommand, (one) => {
-  if (one.kind === 'increment') return [keyTarget(one.key)];
-  return [...one.conditions.map(({ key }) => readTarget(key)), ...operationTargets(one.operations)];
-});
 
 // Commits.
 export const trackRequest = argument(tracked.trackRequest, ({ keys, span }) => {
   return [...keys.map(keyTarget), ...(span === null ? [] : [spanTarget(span)])];
 });
 export const reads = argument(t.reads, readTargets);
-export const untrackedReads = argument(t.untrackedReads, readTargets);
 export const turnKeys = argument(t.turnKeys, keyAndSpanTargets);
 export const ticket = argument(varint, (name) => named('ticket', name));
 export const heldExpiries = argument(t.heldExpiries, ({ spans }) => spans.map(spanTarget));
 export const commitRequest = argument(t.commitRequest, partTargets);
-export const untrackedRequest = argument(t.untrackedRequest, partTargets);
 export const transactionCommit = argument(t.transactionCommit, commitTargets);
 export const commitUnderBallot = argument(t.commitUnderBallot, commitTargets);
 export const commitForVersion = argument(t.commitForVersion, commitTargets);
@@ -213,9 +207,7 @@ export const transaction = argument(text, ofTransaction);
 /** Checked, because it becomes part of a key. */
 export const newTransaction = argument(t.transactionName, ofTransaction);
 export const transactions = argument(listOf(text), (all) => all.flatMap(ofTransaction));
-export const lastTransactions = argument(allOf(text), (all) => all.flatMap(ofTransaction));
 export const partEnds = argument(listOf(t.partEnd), ofEnds);
-export const lastPartEnds = argument(allOf(t.partEnd), ofEnds);
 /** The answer may describe any transaction of the shard. */
 export const partsWanted = argument(checked.partsWanted, () => [rangeTarget({})]);
 

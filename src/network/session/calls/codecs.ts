@@ -345,7 +345,6 @@ function withFirstPage<Head>(head: Codec<Head>) {
   });
 }
 
-export const replicaPromise = fields({ incarnation: varint, ballot: varint });
 export const witnessAnswers = listOf(
   orNull(fields({ incarnation: varint, boot: varint, ballot: varint })),
 );

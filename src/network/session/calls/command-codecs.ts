@@ -1,5 +1,4 @@
 /** Commands and their answers as bytes. The index of a kind in its list is its number. */
-import type { TransactionOperation, VersionRead } from '../../../protocols/transaction/index.js';
 import { malformed } from '../../../runtime/base/index.js';
 import {
   bytes,
@@ -20,14 +19,12 @@ import type {
 } from '../../../store/contract/index.js';
 import {
   type CommandOutcome,
-  type Increment,
-  type IncrementRefusal,
   type RefusedCommand,
   type Step,
   stepRefusals,
 } from '../../../store/writes/index.js';
 import { expiry } from './codecs.js';
-import { conditions, copiedOperations, transactionName } from './commit-codecs.js';
+import { transactionName } from './commit-codecs.js';
 
 /** A flag for the minus sign, and the absolute value. */
 const integer: Codec<number> = {
@@ -121,49 +118,4 @@ export const commandOutcome = kindsOf<CommandOutcome>(outcomeKinds, 0, unknownKi
 export const commandAnswer = fields<CommandAnswer>({
   committed: varint,
   outcome: kindsOf<LeaderOutcome>({ ...outcomeKinds, declined: {}, closed: {} }, 0, unknownKind),
-});
-
-// The calls of the previous release: see earlier-commands.ts.
-
-export type EarlierCommand =
-  | {
-      readonly kind: 'writeIf';
-      readonly conditions: readonly VersionRead[];
-      readonly operations: readonly TransactionOperation[];
-      readonly wantsVersion: boolean;
-    }
-  | ({ readonly kind: 'increment' } & Omit<Increment, 'addsExpiry'>);
-
-export interface EarlierAnswer {
-  readonly committed: number;
-  /** `result` is the sum of an increment, or else the version. */
-  readonly outcome:
-    | { readonly kind: 'written'; readonly result: number }
-    | { readonly kind: 'conflict'; readonly at: number; readonly version: number }
-    | { readonly kind: IncrementRefusal | 'declined' | 'closed' };
-}
-
-export const earlierCommand = kindsOf<EarlierCommand>(
-  {
-    writeIf: { conditions, operations: copiedOperations, wantsVersion: flag },
-    increment: { key: bytes, by: integer, expiresMs: expiry },
-  },
-  0,
-  unknownKind,
-);
-
-export const earlierAnswer = fields<EarlierAnswer>({
-  committed: varint,
-  outcome: kindsOf<EarlierAnswer['outcome']>(
-    {
-      written: { result: integer },
-      conflict: { at: varint, version: varint },
-      'not-integer': {},
-      overflow: {},
-      declined: {},
-      closed: {},
-    },
-    0,
-    unknownKind,
-  ),
 });

@@ -106,30 +106,21 @@ export const reads = afterEmptyLists(
   }),
 );
 
-/** A field that is not on the wire, and always reads as `value`. */
-function absent<T>(value: T): Codec<T> {
-  return { write: () => undefined, read: () => value };
-}
-
-/** The calls of `earlierCommits` have no reads. */
-export const untrackedReads = afterEmptyLists(absent({ tracked: null }));
-
 /**
  * A prepared part outlives its call, and views of its operations would keep the whole frame in
  * memory. So they are copied, unless the message is longer than a frame and has its own buffer.
  */
-export const copiedOperations: Codec<readonly TransactionOperation[], readonly CommandOperation[]> =
-  {
-    write: operations.write,
-    read: (body) => {
-      if (body.bytes.length > limits.frameBytesMax) return operations.read(body);
-      return operations.read(body).map((operation) => {
-        const key = Buffer.from(operation.key);
-        if (operation.type === 'del') return { ...operation, key };
-        return { ...operation, key, value: Buffer.from(operation.value) };
-      });
-    },
-  };
+const copiedOperations: Codec<readonly TransactionOperation[], readonly CommandOperation[]> = {
+  write: operations.write,
+  read: (body) => {
+    if (body.bytes.length > limits.frameBytesMax) return operations.read(body);
+    return operations.read(body).map((operation) => {
+      const key = Buffer.from(operation.key);
+      if (operation.type === 'del') return { ...operation, key };
+      return { ...operation, key, value: Buffer.from(operation.value) };
+    });
+  },
+};
 
 const partFields = { reads, operations: copiedOperations, ticket: varintOrNull };
 const shardPart = fields<Omit<ShardPart, 'graceMs'>>(partFields);
@@ -139,14 +130,6 @@ export const commitRequest = fields<CommitRequest>({
   home: varintOrNull,
   ...partFields,
   graceMs: trailing(delay),
-});
-
-/** One shard's part in the calls of `earlierCommits`. */
-export const untrackedRequest = fields<Omit<CommitRequest, 'graceMs'>>({
-  home: varintOrNull,
-  reads: untrackedReads,
-  operations: copiedOperations,
-  ticket: absent(null),
 });
 
 export const partEnd = fields<PartEnd>({ transaction: text, isCommitted: flag });
@@ -213,7 +196,9 @@ const requiredBallot: Codec<number | null> = {
   read: varint.read,
 };
 
-export const transactionCommit = commitCodec(absent(null));
+const noBallot: Codec<number | null> = { write: () => undefined, read: () => null };
+
+export const transactionCommit = commitCodec(noBallot);
 export const commitUnderBallot = commitCodec(requiredBallot);
 export const commitForVersion = commitCodec(varintOrNull);
 

@@ -49,17 +49,14 @@ import type { Right } from '../../security/index.js';
 import type { Argument, CallTarget } from './arguments.js';
 import * as a from './arguments.js';
 import * as c from './codecs.js';
-import { commandAnswer, commandOutcome, commandSession, earlierAnswer } from './command-codecs.js';
+import { commandAnswer, commandOutcome, commandSession } from './command-codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
 import { comparisonRequest } from './json-codecs.js';
 import { trackedRead } from './tracked-read-codecs.js';
 
-/**
- * The interfaces of a shard that rows bind to: ShardService, its ShardCommits and its SlotMoves.
- * `earlierCommits` is ShardCommits by the calls that only the previous release sends.
- */
-export type ServiceName = 'shard' | 'commits' | 'earlierCommits' | 'moves';
+/** The interfaces of a shard that rows bind to: ShardService, its ShardCommits and its SlotMoves. */
+export type ServiceName = 'shard' | 'commits' | 'moves';
 type ServiceMethod = `${ServiceName}.${string}`;
 
 /**
@@ -377,35 +374,6 @@ export const methods = {
   resolveCommit: row(77, both.inside, [shard, a.transaction], jsonAnswer<boolean | null>(), {
     ...changes,
     binds: 'commits.resolve',
-  }),
-
-  // Only the previous release sends these, so the next one deletes them. Each has a successor.
-  earlierCommand: row(
-    165,
-    both.inside,
-    [shard, a.commandNumber, a.earlierCommand],
-    answerOf(earlierAnswer),
-    { ...writes, load: 'write' },
-  ),
-  promised: row(132, read.open, [shard], answerOf(c.replicaPromise)),
-  checkReads: row(72, read.refused, [shard, a.untrackedReads], done, {
-    binds: 'earlierCommits.checkReads',
-  }),
-  prepareCommit: row(73, node, [shard, a.newTransaction, a.untrackedRequest], done, {
-    ...changes,
-    binds: 'earlierCommits.prepare',
-  }),
-  isCommitted: row(70, both.refused, [shard, a.lastTransactions], flags, {
-    ...changes,
-    binds: 'earlierCommits.areCommitted',
-  }),
-  isStaged: row(79, node, [shard, a.lastTransactions], flags, {
-    ...changes,
-    binds: 'earlierCommits.areStaged',
-  }),
-  finishCommit: row(71, node, [shard, a.lastPartEnds], done, {
-    ...changes,
-    binds: 'earlierCommits.finishAll',
   }),
 
   // Large values of a cluster: see ValueService.

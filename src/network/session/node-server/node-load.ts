@@ -91,9 +91,6 @@ const uncounted = new Set(
     methods.finishCommits,
     methods.askVoter,
     methods.resolveCommit,
-    methods.isCommitted,
-    methods.isStaged,
-    methods.finishCommit,
   ].map(({ number }) => number),
 );
 

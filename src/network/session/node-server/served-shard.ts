@@ -8,7 +8,6 @@ import {
   type JoiningNode,
   type JoinRangesRequest,
   joinRanges,
-  notLeader,
   openRanges,
   type PausedShard,
   planReads,
@@ -25,7 +24,6 @@ import { handlersOf, serviceHandlers } from '../calls/binding.js';
 import * as codecs from '../calls/codecs.js';
 import { methods } from '../calls/table.js';
 import type { ServedCalls, ServedShard } from '../server/served-calls.js';
-import { runEarlierCommand } from './earlier-commands.js';
 
 /** Room for the flags and the two lengths of an encoded entry. */
 const entryHeadBytes = 8;
@@ -36,15 +34,11 @@ export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls, caller: 
   return {
     ...serviceHandlers('shard', serviceAt),
     ...serviceHandlers('commits', (shard) => serviceAt(shard).commits),
-    ...serviceHandlers('earlierCommits', (shard) => serviceAt(shard).commits),
     ...serviceHandlers('moves', (shard) => serviceAt(shard).moves),
     ...scanHandlers(serviceAt, calls),
     ...handlersOf({
       writeValuesInSession: (shard, client, sequence, after, operations) => {
         return serviceAt(shard).write({ client, sequence, after, operations });
-      },
-      earlierCommand: (shard, number, command) => {
-        return runEarlierCommand(serviceAt(shard), number, command);
       },
       clearUpTo: (shard, upTo, what) => serviceAt(shard).clear(upTo, what, caller),
     }),
@@ -95,7 +89,6 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
       const witnessed = promisesAt(serviceAt, request.promisesOf);
       return { witnessed, ...(await scanShards(number, request)) };
     },
-    promised: (shard) => promiseAt(serviceAt, shard) ?? Promise.reject(notLeader(null)),
     witness: (shards) => promisesAt(serviceAt, shards),
   });
 }

@@ -13,7 +13,7 @@ import { answerUnfinished } from './unfinished-of.js';
 export interface Greeting {
   /** The package version. */
   readonly version: string;
-  /** See feature-level.ts. The previous release sends none. */
+  /** See feature-level.ts. Releases before 0.6.0 send none. */
   readonly featureLevel?: number;
   readonly process: number;
   /** The process exits when its work is done. */

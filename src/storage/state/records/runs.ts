@@ -9,7 +9,7 @@
  *       16     8  floor: the least version floor of its entries
  *
  * Ids, starts and floors never fall from one run to the next. On nodes, the first record starts at
- * 0. The id 0 then stands for any run, since clients of the previous release name none.
+ * 0. The id 0 then stands for any run, since positions and backups of 0.5.0 name none.
  */
 import { viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';

@@ -94,7 +94,6 @@ interface StoreOpening {
   /** This open has a reader of the log's history from its start; see watch-history.ts. */
   readonly hasReader: boolean;
   /** See StoreUse. */
-  readonly writesCopy: boolean;
   /** Log and state report to it, once `assemble` has built it. */
   store?: PlainStore;
 }
@@ -171,7 +170,6 @@ export async function openStoreOn(
     },
     beganMs: backend.clock.monotonicMs(),
     hasReader: !options.readOnly && (options.archive !== undefined || options.shared || writesCopy),
-    writesCopy,
   };
   countRepairs(backend.events, arena);
   try {
@@ -406,7 +404,7 @@ type LogIndexes = Pick<
 >;
 
 function logStartOf(
-  { backend, options, hasReader, writesCopy }: StoreOpening,
+  { backend, options, hasReader }: StoreOpening,
   setting: ComputeTarget,
   indexes: LogIndexes,
 ): LogStart {
@@ -420,8 +418,7 @@ function logStartOf(
     segmentBytes: options.segmentBytes,
     historyBytes: options.snapshotLogBytes,
     mayBeUnwatched: !hasReader,
-    // During an upgrade, clients of both releases may update one backup.
-    hasRuns: !writesCopy,
+    hasRuns: true,
     compression: options.compression,
     statePath: stateDirectory(setting.directory),
     acceptLoss: options.recovery === 'accept-loss',
