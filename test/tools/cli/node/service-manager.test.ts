@@ -25,11 +25,11 @@ async function runUnder(env: Record<string, string>, isHeard: () => boolean) {
   return outcome;
 }
 
-test('systemd hears of start, state, life and stop', async () => {
+test('systemd hears of start, state, life and stop, and the node forks once', async () => {
   const folder = temporaryFolder();
   const heard = join(folder, 'heard');
   fs.writeFileSync(heard, '');
-  const script = `#!/bin/sh\necho "$@" >> '${heard}'\n`;
+  const script = `#!/bin/sh\necho "$PPID $@" >> '${heard}'\n`;
   fs.writeFileSync(join(folder, 'systemd-notify'), script, { mode: 0o755 });
   const read = (): string => fs.readFileSync(heard, 'utf8');
   const env = { PATH: `${folder}:/usr/bin:/bin`, NOTIFY_SOCKET: '/run/s', WATCHDOG_USEC: '20000' };
@@ -37,6 +37,9 @@ test('systemd hears of start, state, life and stop', async () => {
   const { exit } = await runUnder(env, () => said.every((text) => read().includes(text)));
   assert.is(exit, 0);
   while (!read().includes('STOPPING=1')) await new Promise((resolve) => setImmediate(resolve));
+  const [sender, ...others] = new Set(read().match(/^\d+/gm));
+  assert.equal(others, []);
+  assert.is.not(Number(sender), process.pid);
 });
 
 test('without the program a node runs, and says once that systemd learns nothing', async () => {
@@ -44,7 +47,10 @@ test('without the program a node runs, and says once that systemd learns nothing
   let turns = 0;
   const { exit, err } = await runUnder(env, () => turns++ > 1000);
   assert.is(exit, 0);
-  assert.match(err, /^themis: systemd learns nothing of this node: .*ENOENT\n$/);
+  assert.match(
+    err,
+    /^themis: systemd learns nothing of this node: systemd-notify is not on the PATH\n$/,
+  );
 });
 
 test.after(release);
