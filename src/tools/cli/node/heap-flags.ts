@@ -12,6 +12,8 @@ const growingMemoryBytesMin = 1 * GiB;
 export function heapFlags(given: readonly string[], memoryBytes: number): string[] {
   const isGiven = (name: string) => given.some((flag) => flag.replaceAll('_', '-').includes(name));
   const flags = isGiven('parallel-scavenge') ? [] : ['--no-parallel-scavenge'];
+  // Node.js 26.15 can abort with "Lazy deopt after a fast API call". NODE_OPTIONS refuses the flag.
+  if (!isGiven('turbo-fast-api-calls')) flags.push('--no-turbo-fast-api-calls');
   if (isGiven('heap-growing-percent') || memoryBytes < growingMemoryBytesMin) return flags;
   return [...flags, '--heap-growing-percent=300'];
 }

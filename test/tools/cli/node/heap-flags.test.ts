@@ -8,10 +8,11 @@ import { heapFlags } from '../../../../src/tools/cli/node/heap-flags.js';
 test('a small container keeps its heaps small, and the flags of the operator stay', () => {
   const serial = '--no-parallel-scavenge';
   const growing = '--heap-growing-percent=300';
-  assert.equal(heapFlags([], GiB), [serial, growing]);
-  assert.equal(heapFlags([], GiB / 2), [serial]);
-  assert.equal(heapFlags(['--heap_growing_percent=20'], GiB), [serial]);
-  assert.equal(heapFlags(['--parallel-scavenge'], GiB), [growing]);
+  const safe = '--no-turbo-fast-api-calls';
+  assert.equal(heapFlags([], GiB), [serial, safe, growing]);
+  assert.equal(heapFlags([], GiB / 2), [serial, safe]);
+  assert.equal(heapFlags(['--heap_growing_percent=20'], GiB), [serial, safe]);
+  assert.equal(heapFlags(['--parallel-scavenge', '--turbo-fast-api-calls'], GiB), [growing]);
 });
 
 test('this version of V8 has them', () => {
