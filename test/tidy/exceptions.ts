@@ -32,6 +32,11 @@ export const exceptions: readonly Exception[] = [
       "a closed or busy object fails with Level's plain error, as in abstract-level's own code",
   },
   {
+    rule: 'banned',
+    subject: 'src/runtime/config/cgroup-memory.ts',
+    reason: 'the limits follow the memory, and are constants before any file system is injected',
+  },
+  {
     rule: 'size',
     subject: 'src/runtime/base/errors.ts',
     reason: 'a registry reads as a table: one line for a code, its traits and when it is raised',

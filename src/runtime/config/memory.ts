@@ -1,12 +1,10 @@
 /** The available memory, and defaults that leave most of it to the application. */
 import { totalmem } from 'node:os';
 import { KiB, MiB } from '../base/index.js';
+import { cgroupBytesMax } from './cgroup-memory.js';
 
 /** The container's limit (cgroups) if it has one, otherwise the machine's memory. */
-export const memoryBytes = Math.min(
-  totalmem(),
-  process.constrainedMemory() || Number.POSITIVE_INFINITY,
-);
+export const memoryBytes = Math.min(totalmem(), cgroupBytesMax());
 
 /** Memory required for each thread. */
 const bytesPerThread = 256 * MiB;
