@@ -15,7 +15,7 @@ import { CommanderError, Option, Command as Parser } from 'commander';
 import { usageError } from '../../runtime/base/index.js';
 import type { Command, CommandEnvironment } from './common/command.js';
 import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.js';
-import { environmentName, type Flag, flagSyntax } from './common/flag.js';
+import { environmentName, type Flag, flagName, flagSyntax } from './common/flag.js';
 import { configFlag, globalFlags } from './common/global-flags.js';
 import {
   readSettingsFile,
@@ -166,7 +166,7 @@ function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): P
   const program = prepared(new Parser('themis'), input, () => programHelp(input.commands))
     .version(input.version, '-V, --version')
     .helpCommand('help [command]');
-  addFlags(program, globalFlags);
+  addFlags(program, globalFlags, input.words);
   const engine = prepared(new Parser('engine'), input, engineHelp).action(() => engine.help());
   program.addCommand(engine, { hidden: true });
   for (const command of input.commands) {
@@ -178,7 +178,9 @@ function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): P
       parser.argument(isOptional ? `[${word}]` : `<${word}>`);
     }
     // The flags of all commands together would take a tenth of the start.
-    if (input.words.includes(name)) addFlags(parser, [...command.flags, ...globalFlags]);
+    if (input.words.includes(name)) {
+      addFlags(parser, [...command.flags, ...globalFlags], input.words);
+    }
     parser.action(() => onCall(callOf(command, parser, program)));
     parent.addCommand(parser, { hidden: command.isHidden === true });
   }
@@ -211,18 +213,27 @@ function prepared(parser: Parser, input: ProgramInput, formatHelp: () => string)
   );
 }
 
-function addFlags(parser: Parser, flags: readonly Flag[]): void {
+function addFlags(parser: Parser, flags: readonly Flag[], words: readonly string[]): void {
   for (const flag of flags) {
     const option = new Option(flagSyntax(flag));
     // Commander would report `--no-color` as `color: false`, and not under the flag's key.
     option.negate = false;
-    if (flag.isRepeatable === true) {
-      option.argParser((value, before?: string) =>
-        before === undefined ? value : `${before},${value}`,
-      );
+    if (flag.kind !== 'switch') {
+      option.argParser((value, before?: string) => {
+        refuseFlagAsValue(flag, value, words);
+        return flag.isRepeatable === true && before !== undefined ? `${before},${value}` : value;
+      });
     }
     parser.addOption(option);
   }
+}
+
+/** Commander takes any word as a value, so `--dir $UNSET --json` would name a folder `--json`. */
+function refuseFlagAsValue(flag: Flag, value: string, words: readonly string[]): void {
+  const joined = `${flagName(flag)}=${value}`;
+  if (!/^(--[a-z][a-z-]*(=.*)?|-o)$/.test(value) || words.includes(joined)) return;
+  const advice = `Is a variable empty? If that is the value, write ${joined}`;
+  throw usageError(`${flagName(flag)} needs a value, and is followed by ${value}. ${advice}`);
 }
 
 function callOf(command: Command, parser: Parser, program: Parser): Invocation {

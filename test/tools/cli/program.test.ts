@@ -164,6 +164,25 @@ test('with -o json errors are JSON, also those of the command line itself', asyn
   assert.match((await run(commands, ['wrong', '--', '-o', 'json'])).err, /^themis: /);
 });
 
+test('a flag is no value of the flag before it, unless it is joined', async () => {
+  const show: RunCommand = async ({ settings, terminal }) => {
+    await terminal.write(`${settings.text('dir')}`);
+  };
+  const commands = [command(['c'], show)];
+  for (const words of [
+    'c --dir --debug',
+    '--dir --debug c',
+    'c --dir -o',
+    'c --dir --output=table',
+  ]) {
+    const { exit, err } = await run(commands, words.split(' '));
+    assert.is(exit, 2, words);
+    assert.match(err, /--dir needs a value, and is followed by -.* write --dir=-/);
+  }
+  assert.is((await run(commands, ['c', '--dir=--debug'])).out, '--debug');
+  assert.is((await run(commands, ['c', '--dir', '-data'])).out, '-data');
+});
+
 test('--debug adds the stack', async () => {
   const commands = [
     command(['c'], async () => {
