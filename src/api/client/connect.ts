@@ -1,6 +1,6 @@
 /** Opens the store of a cluster whose nodes are other processes. */
 import { type EncodingOption, limits } from '../../runtime/config/index.js';
-import { readingFrom, workingFolder } from '../../runtime/io/index.js';
+import { readingFrom, requireNetwork, workingFolder } from '../../runtime/io/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
   type Decoded,
@@ -47,6 +47,7 @@ export async function connectWithin<K, V>(
   waitMs: number,
 ): Promise<Themis<K, V>> {
   const addresses = validateConnectOptions(endpoints, options);
+  requireNetwork();
   return opened(clientOf<K, V>([...addresses], { ...options }, waitMs));
 }
 

@@ -102,7 +102,7 @@ export {
 export type { InjectedDisk, InjectedFaults } from './process/injected-faults.js';
 export { isNullDevice } from './process/null-device.js';
 export { packageFolder, packageVersion } from './process/package-folder.js';
-export { requireSyncs } from './process/permission-model.js';
+export { requireNetwork, requireSyncs } from './process/permission-model.js';
 export { findProgram, type ProgramEnd, programAt, type RunProgram } from './process/run-program.js';
 export {
   type ByteServer,

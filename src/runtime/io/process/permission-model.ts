@@ -18,3 +18,11 @@ export function requireSyncs(): void {
     );
   }
 }
+
+/** Throws THEMIS_CONFIG_INVALID if Node.js forbids connections, which no retry would change. */
+export function requireNetwork(): void {
+  if (process.permission?.has('net') !== false) return;
+  throw invalid(
+    'connect needs the network, which --permission of Node.js forbids. Add --allow-net.',
+  );
+}

@@ -50,4 +50,9 @@ test('a store in memory and a read-only store work', async () => {
   assert.is(resultOf('themis.open(folder, { readOnly: true })', folder), 'works');
 });
 
+test('connect names the flag that it lacks', () => {
+  const result = resultOf("themis.connect('127.0.0.1:1', { insecure: true })", '', []);
+  assert.match(result, /^THEMIS_CONFIG_INVALID .*--allow-net/);
+});
+
 test.run();
