@@ -135,6 +135,8 @@ export const ownerAnswerMs = 10_000;
  * not respond while it opens or closes the store.
  */
 export const folderWaitMs = 20_000;
+/** How long `open` waits for a process that has the folder and does not answer. */
+export const silentHolderWaitMs = 3_000;
 /** If the owner is a command younger than this, callers wait for it to exit: most do by then. */
 export const ownerCommandMs = 10_000;
 /** Longest pause between two attempts to own or to call a shared folder. */

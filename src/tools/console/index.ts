@@ -9,4 +9,4 @@
  * runs only after its plan was shown, and while that plan holds. May import: earlier groups.
  */
 export { serveConsole } from './server/serve-console.js';
-export type { ClusterControl, ConsoleTarget } from './server/target.js';
+export type { ClusterControl, ConsoleTarget, StoreBorrower } from './server/target.js';

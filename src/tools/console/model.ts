@@ -46,8 +46,6 @@ export interface ConsoleAbout {
   readonly version: string;
   /** Whether nodes are processes that an operator can act on. */
   readonly isCluster: boolean;
-  /** The console has opened the store itself, so no program can. */
-  readonly holdsLock: boolean;
   /** The outermost sublevels that a confined certificate may read; null for any other. */
   readonly confinedTo: readonly SublevelRow[] | null;
 }

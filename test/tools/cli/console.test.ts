@@ -1,8 +1,10 @@
 /** themis console, as a process: on a store that a program has open, and on a cluster. */
 // real-time: the shipped command serves a store and nodes over real sockets
 import { once } from 'node:events';
+import { existsSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { PassThrough } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/api/database/index.js';
@@ -58,11 +60,43 @@ test('it acts on a store in use, and lets its program start again', async () => 
     assert.match(await done(page, { kind: 'backup', folder: join(root, 'copy') }), /^Complete/);
     assert.is((await page.send('/api/plan', { body: { kind: 'drain', node: 1 } })).status, 400);
     await store.close();
-    const { code, text } = await page.send('/api/health');
-    assert.is(code, 'THEMIS_UNAVAILABLE', text);
+    assert.is((await page.view('health')).verdict, 'healthy');
     store = await open(join(root, 'data'), small);
-    await eventually(async () => (await page.send('/api/health')).json.verdict === 'healthy');
+    await store.put('later', 'x');
+    assert.match(JSON.stringify(await page.view('keys')), 'later');
   }).finally(() => store.close());
+});
+
+test('a program starts beside a console that was there first, also during a request', async () => {
+  const folder = temporaryFolder();
+  await (await open(folder, small)).close();
+  await onConsole(['--dir', folder], async (page) => {
+    for (const key of ['first', 'second']) {
+      const asking = page.send('/api/health');
+      const store = await open(folder, small);
+      await store.put(key, 'x');
+      assert.is((await asking).status, 200);
+      await store.close();
+      assert.match(JSON.stringify(await page.view('keys')), key);
+    }
+  });
+});
+
+test('a program waits for a command that has its folder', async () => {
+  const folder = temporaryFolder();
+  const stdin = new PassThrough();
+  const child = startCli(['put', 'key', '--dir', folder], { cwd: temporaryFolder(), stdin });
+  const result = finished(child);
+  stdin.write(Buffer.alloc(2 ** 20));
+  await eventually(async () => existsSync(join(folder, 'identity')));
+  // A caller touches this file to ask for the holder of the lock.
+  const watcher = watch(join(folder, 'lock', 'LOCK'), () => stdin.end());
+  await using store = await open(folder, small).finally(() => {
+    watcher.close();
+    stdin.end();
+  });
+  assert.is((await store.stat('key'))?.bytes, 2 ** 20);
+  assert.is((await result).exit, 0);
 });
 
 test('it acts on a cluster, and shows it while a majority is down', () => {

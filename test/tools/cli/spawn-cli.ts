@@ -1,6 +1,7 @@
 /** Runs the real program, as it is shipped, in a process of its own. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { withoutCloud } from '../../fixtures/without-cloud.js';
 
@@ -16,7 +17,7 @@ export interface CliResult {
 export interface CliOptions {
   readonly cwd: string;
   readonly env?: Readonly<Record<string, string>>;
-  readonly stdin?: string | Buffer;
+  readonly stdin?: string | Buffer | Readable;
   /** A descriptor that takes the output; absent: the result has it. */
   readonly stdout?: number;
   readonly stderr?: number;
@@ -38,7 +39,8 @@ export function startCli(words: readonly string[], options: CliOptions): ChildPr
     env: cleanEnvironment(options.env ?? {}),
     stdio: [stdin, options.stdout ?? 'pipe', options.stderr ?? 'pipe'],
   });
-  child.stdin?.end(options.stdin);
+  if (options.stdin instanceof Readable && child.stdin) options.stdin.pipe(child.stdin);
+  else child.stdin?.end(options.stdin);
   return child;
 }
 

@@ -87,7 +87,6 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
     const target: ConsoleTarget = {
       location: 'n1:1',
       flags: ['--endpoints', 'n1:1'],
-      holdsLock: false,
       cluster: {
         rights: async () => ({ roles: held, confinement: null }),
         async change(action) {
@@ -100,7 +99,7 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
       },
       health: async () => ({ ...(await store.health()), ...clusterHealth(silent) }),
       events: (limit) => store.events({ limit }),
-      store: async () => store,
+      withStore: (use) => use(store),
     };
     const deps = { clock: nodeClock(), timers: nodeTimers(), fileSystem: machine.files };
     const running = await serveConsole({

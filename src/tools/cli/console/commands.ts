@@ -17,7 +17,7 @@ export const consoleCommand = command('console', async () => (await import('./ru
     'Serves a web page on 127.0.0.1 until Ctrl-C, and prints its address with a token that works ' +
     'once; after each use it prints the next. The page has the rights of your certificate, or ' +
     'of your access to the folder. Each action first says what will happen. With --dir it shows ' +
-    'a store that a program has open, or the cluster of the node in that folder.',
+    'the store beside its program or without it, or the cluster of the node in that folder.',
   flags: [...connectionFlags, consolePortFlag],
   examples: [
     { line: 'themis console --endpoints a:7101,b:7101 --certs ./certs', what: 'a cluster' },

@@ -3,7 +3,7 @@
 import { observeCluster } from '../../../api/client/index.js';
 import type { Themis } from '../../../api/database/index.js';
 import { CertificateFolder, Confinement, roles } from '../../../network/security/index.js';
-import { harmless, isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
 import { drain } from '../cluster/change.js';
@@ -11,6 +11,7 @@ import { changeCluster, fenceNode } from '../cluster/change-requests.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
+import { borrowingFrom } from './borrowed-store.js';
 
 type TargetUse = (target: ConsoleTarget) => Promise<void>;
 
@@ -29,11 +30,10 @@ export function withTarget(context: CommandContext, use: TargetUse): Promise<voi
 /** A store that is opened on demand, and again after a failure. */
 class ReopenedStore {
   readonly #open: () => Promise<Themis>;
-  #opening: Promise<Themis> | null;
+  #opening: Promise<Themis> | null = null;
 
-  constructor(open: () => Promise<Themis>, first: Themis | null) {
+  constructor(open: () => Promise<Themis>) {
     this.#open = open;
-    this.#opening = first && Promise.resolve(first);
   }
 
   get(): Promise<Themis> {
@@ -44,11 +44,8 @@ class ReopenedStore {
     return this.#opening;
   }
 
-  /** The next `get` opens it again. */
   async close(): Promise<void> {
-    const opening = this.#opening;
-    this.#opening = null;
-    await (await opening?.catch(harmless('the callers of `get` got the error')))?.close();
+    await (await this.#opening?.catch(harmless('the callers of `get` got the error')))?.close();
   }
 }
 
@@ -63,13 +60,12 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
   const observer = await untilAborted(context.signal, observe(startAttempts));
   // Tracks all nodes' addresses, since the given endpoints may fail later.
   let addresses = observer.given;
-  const store = new ReopenedStore(() => context.environment.connectStore(addresses, options), null);
+  const store = new ReopenedStore(() => context.environment.connectStore(addresses, options));
   const security = certificates === null ? ['--insecure'] : ['--certs', certificates];
   try {
     await use({
       location: endpoints,
       flags: ['--endpoints', endpoints, ...security],
-      holdsLock: false,
       cluster: controlOf(() => ({
         ...context,
         settings: context.settings.with('endpoints', addresses.join(',')),
@@ -81,7 +77,7 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
         return health;
       },
       events: (limit) => observer.events({ limit }),
-      store: () => store.get(),
+      withStore: async (use) => use(await store.get()),
     });
   } finally {
     await observer.close();
@@ -118,46 +114,20 @@ async function rightsOf(context: CommandContext): ReturnType<ClusterControl['rig
   return { roles: held, confinement: Confinement.of(identity) };
 }
 
-function withFolder(context: CommandContext, use: TargetUse): Promise<void> {
-  const show = (store: Themis): Promise<void> => {
-    // Only the process that has the folder could have created it.
-    if (!store.supports.createIfMissing) return withProgram(context, store, use);
-    context.terminal.note(
-      'note: no program has this store open; none can open it while the console runs\n',
-    );
-    return use({ ...folderTarget(context, async () => store), holdsLock: true });
-  };
-  return withStore(context, show, { isReading: true, mayRepair: true });
-}
-
-/** Never opens the store itself after its program exits: the lock would block a restart. */
-async function withProgram(context: CommandContext, first: Themis, use: TargetUse): Promise<void> {
+/** Each request opens the store, or uses the program that has it, so no program is locked out. */
+async function withFolder(context: CommandContext, use: TargetUse): Promise<void> {
+  const access = { isReading: true, mayRepair: true };
+  // Fails for a folder without a store, and prints the notes of an open once.
+  await withStore(context, async () => undefined, access);
+  const quiet = { ...context, terminal: { ...context.terminal, note: () => undefined } };
+  const borrow = borrowingFrom((work) => withStore(quiet, work, access));
   const location = storeFolder(context);
-  const store = new ReopenedStore(async () => {
-    const attached = await context.environment.attachStore(location);
-    if (typeof attached === 'object') return attached;
-    const message = `No program has ${location} open. The console waits for one.`;
-    throw new ThemisError('THEMIS_UNAVAILABLE', message);
-  }, first);
-  const target = folderTarget(context, () => store.get());
-  const health = async () => {
-    const attached = await store.get();
-    // The size shows whether the other process still has the store open.
-    await attached.approximateSize('a', 'b').catch(() => store.close());
-    return target.health();
-  };
-  await use({ ...target, health }).finally(() => store.close());
-}
-
-function folderTarget(context: CommandContext, store: () => Promise<Themis>): ConsoleTarget {
-  const location = storeFolder(context);
-  return {
+  await use({
     location,
     flags: ['--dir', location],
-    holdsLock: false,
     cluster: null,
-    health: async () => (await store()).health(),
-    events: async (limit) => (await store()).events({ limit }),
-    store,
-  };
+    health: () => borrow((store) => store.health()),
+    events: (limit) => borrow((store) => store.events({ limit })),
+    withStore: borrow,
+  });
 }

@@ -37,8 +37,6 @@ const sections: Readonly<Record<string, Readonly<Record<string, FunctionComponen
 };
 const views = Object.values(sections).flatMap((section) => Object.entries(section));
 const verdictTones = { healthy: 'good', degraded: 'warn', failed: 'bad' } as const;
-const lockAdvice =
-  'The console has opened this store itself, so no program can open it. To run your program, end the console, and start it again afterwards.';
 const findingsShown = 4;
 const headlineLettersMax = 110;
 
@@ -192,7 +190,6 @@ function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAb
     list(findings.slice(0, findingsShown)),
     others.length > 0 && el('details', el('summary', `${others.length} more`), list(others)),
     about?.isCluster && isStopped && el('p.advice', advice),
-    about?.holdsLock && el('p.advice', lockAdvice),
   );
 }
 

@@ -24,11 +24,11 @@ export async function inApplication<T>(
   application: string | undefined,
   use: (store: Themis) => Promise<T>,
 ): Promise<T> {
-  if (!application) return use(await target.store());
+  if (!application) return target.withStore(use);
   if (!isApplication(application)) {
     throw usageError(`No application can have the name ${JSON.stringify(application)}.`);
   }
-  return withHandle(applicationView(await target.store(), application), use);
+  return target.withStore((store) => withHandle(applicationView(store, application), use));
 }
 
 export async function confinementOf({ cluster }: ConsoleTarget): Promise<Confinement | null> {

@@ -57,7 +57,7 @@ async function ofRepair(kind: 'repair' | 'scrub', target: ConsoleTarget): Promis
 }
 
 async function ofResolve(id: string, target: ConsoleTarget): Promise<ActionForecast> {
-  const transaction = await (await target.store()).transactions.get(id);
+  const transaction = await target.withStore((store) => store.transactions.get(id));
   const words = ['transaction', 'resolve', id];
   const named = { ...unhindered, title: `Resolve transaction ${id}`, words };
   if (transaction === undefined) return { ...named, refusal: 'This transaction has ended.' };

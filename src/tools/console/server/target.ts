@@ -5,20 +5,20 @@ import type { ThemisEvent } from '../../../runtime/base/index.js';
 import type { Health } from '../../../store/contract/index.js';
 import type { NodeAction, ShardAction } from '../model.js';
 
+/** Runs `use` on the store, which may be closed once that has settled. */
+export type StoreBorrower = <T>(use: (store: Themis) => Promise<T>) => Promise<T>;
+
 export interface ConsoleTarget {
   /** The endpoints, or the folder. */
   readonly location: string;
   /** The flags that connect a command to the same target. */
   readonly flags: readonly string[];
-  /** The console has opened the store itself. */
-  readonly holdsLock: boolean;
   /** Null for an embedded store. */
   readonly cluster: ClusterControl | null;
   /** `health` and `events` work as long as one node answers. */
   health(): Promise<Health>;
   events(limit: number): Promise<readonly ThemisEvent[]>;
-  /** Connects again if an earlier attempt failed. */
-  store(): Promise<Themis>;
+  readonly withStore: StoreBorrower;
 }
 
 export interface CertificateRights {

@@ -25,8 +25,7 @@ export function viewReaders(
   { target, rangeOfWords }: ViewDeps,
   jobs: () => readonly ConsoleJob[],
 ): ViewReaders {
-  const { location, cluster, holdsLock } = target;
-  const store = () => target.store();
+  const { location, cluster, withStore } = target;
   const ofApplication =
     <T>(read: (store: Themis, query: URLSearchParams) => Promise<T>) =>
     async (query: URLSearchParams): Promise<T> => {
@@ -52,27 +51,32 @@ export function viewReaders(
       const confinement = await confinementOf(target);
       const confinedTo = confinement && readableSublevels(confinement);
       const isCluster = cluster !== null;
-      return { location, version: packageVersion(), isCluster, holdsLock, confinedTo };
+      return { location, version: packageVersion(), isCluster, confinedTo };
     },
     health: () => target.health(),
     events: unconfined(() => target.events(limits.consoleEventsMax)),
-    usage: async (query) => (await store()).usage(numbersOf(query, ['seconds'])),
-    traffic: unconfined(async () => (await store()).traffic()),
-    objectives: async (query) => (await store()).slo(numbersOf(query, ['windowSeconds'])),
-    capacity: async (query) => {
+    usage: (query) => withStore((store) => store.usage(numbersOf(query, ['seconds']))),
+    traffic: unconfined(() => withStore((store) => store.traffic())),
+    objectives: (query) => withStore((store) => store.slo(numbersOf(query, ['windowSeconds']))),
+    capacity: (query) => {
       const load = numbersOf(query, ['readsPerSecond', 'writesPerSecond', 'dataBytes']);
-      return (await store()).capacity(load);
+      return withStore((store) => store.capacity(load));
     },
     transactions: async () => {
-      const listed = await (await store()).transactions.list({ allowEmpty: true });
+      const listed = await withStore((store) => store.transactions.list({ allowEmpty: true }));
       return { listed, missingShards: listed.missingShards };
     },
     sagas: () => listSagas(target),
-    leases: async () => (await store()).leases.list(),
-    archive: async () => ({ status: (await (await store()).info()).archive ?? null }),
-    keys: async (query) =>
-      listKeys(await store(), await readableKey(query.get('prefix')), query.get('after')),
-    key: async (query) => showKey(await store(), await readableKey(query.get('key'))),
+    leases: () => withStore((store) => store.leases.list()),
+    archive: () => withStore(async (store) => ({ status: (await store.info()).archive ?? null })),
+    keys: async (query) => {
+      const prefix = await readableKey(query.get('prefix'));
+      return withStore((store) => listKeys(store, prefix, query.get('after')));
+    },
+    key: async (query) => {
+      const key = await readableKey(query.get('key'));
+      return withStore((store) => showKey(store, key));
+    },
     contents: ofApplication((own, query) => listContents(own, query.get('application') ?? '')),
     records: ofApplication((own, query) => listRecords(own, query, rangeOfWords)),
     record: ofApplication((own, query) => showRecord(own, query, rangeOfWords)),

@@ -1,0 +1,80 @@
+/**
+ * A command or the console has a folder only briefly, and must not fail the start of its program.
+ * So `open` asks who has a locked folder:
+ *
+ *   holder                                  open
+ *   a program                               fails at once
+ *   a command                               waits for up to `folderWaitMs`
+ *   silent: it only reads, opens or closes  waits for up to `silentHolderWaitMs`
+ */
+import { Caller } from '../../network/frames/index.js';
+import { greetOwner } from '../../network/session/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  callOwner,
+  keepAlivePause,
+  keepProcessAlive,
+  nodeClock,
+  nodeTimers,
+  within,
+} from '../../runtime/io/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { lockFileIn } from '../../store/core/index.js';
+
+const loop = { timers: nodeTimers(), keepAlive: keepProcessAlive };
+const clock = nodeClock();
+const retryMs = 50;
+
+type LockHolder = { readonly isCommand: boolean; readonly process: number } | 'silent';
+
+/** Repeats `openHere`, which has failed with `locked`, while a tool may have the folder. */
+export async function openAfterTools(
+  folder: string,
+  locked: ThemisError,
+  openHere: () => Promise<PublicStore>,
+): Promise<PublicStore> {
+  const startMs = clock.monotonicMs();
+  let answeredMs = startMs;
+  for (;;) {
+    const holder = await holderOf(folder);
+    const nowMs = clock.monotonicMs();
+    if (holder === 'silent') {
+      if (nowMs - answeredMs >= limits.silentHolderWaitMs) throw locked;
+    } else {
+      if (!holder.isCommand) throw locked;
+      if (nowMs - startMs >= limits.folderWaitMs) throw heldByCommand(folder, holder.process);
+      answeredMs = nowMs;
+    }
+    await keepAlivePause(loop, retryMs);
+    try {
+      return await openHere();
+    } catch (error) {
+      if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
+    }
+  }
+}
+
+async function holderOf(folder: string): Promise<LockHolder> {
+  const release = keepProcessAlive();
+  const port = await callOwner(folder, lockFileIn(folder)).finally(release);
+  if (port === null) return 'silent';
+  const caller = new Caller(port, loop);
+  try {
+    // The owner of a shared folder would hand it over to a writer.
+    const greeting = greetOwner(caller, { isReader: true });
+    return await within(loop.timers, limits.ownerListenMs, greeting, () => 'silent' as const);
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    return 'silent';
+  } finally {
+    caller.close();
+  }
+}
+
+function heldByCommand(folder: string, process: number): ThemisError {
+  const message =
+    `${folder} is open in process ${process}, a themis command that has not ended within ` +
+    `${limits.folderWaitMs / 1000} s. Wait for it, or end it.`;
+  return new ThemisError('LEVEL_LOCKED', message);
+}
