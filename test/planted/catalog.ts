@@ -29,6 +29,7 @@ import { shareBugs } from './share-bugs.js';
 import { sublevelBugs } from './sublevel-bugs.js';
 import { valueBugs } from './value-bugs.js';
 import { votingBugs } from './voting-bugs.js';
+import { waitBugs } from './wait-bugs.js';
 import { witnessBugs } from './witness-bugs.js';
 
 export const testedBugs = [
@@ -54,6 +55,7 @@ export const testedBugs = [
   ...expiryBugs,
   ...collectionBugs,
   ...queueBugs,
+  ...waitBugs,
   ...witnessBugs,
   ...commandBugs,
   ...shareBugs,

@@ -40,6 +40,8 @@ export interface ReplicatedLog {
    * its replication may begin a few milliseconds later, together with that of other commands.
    */
   propose(commandBytes: number, number?: WriteNumber, canWait?: boolean): number;
+  /** False for an index that a change of leader has dropped. Absent where no leader changes. */
+  has?(index: number): boolean;
   /** Replicates the commands up to this index without that wait. Absent where none waits. */
   hurry?(index: number): void;
   /** Frees room up to a committed position, once it was applied. */

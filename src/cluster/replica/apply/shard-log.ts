@@ -52,6 +52,8 @@ export interface ShardLogOptions {
   readonly appliedIndex: number;
   /** Everything up to `index` is committed; it ends at `position` in the ring. */
   readonly committed: (index: number, position: number) => void;
+  /** Called when the node's log has room again, after `reserve` has found it overloaded. */
+  readonly roomFreed: () => void;
   /** Bytes of a block of commands, with their frames, unless one command is longer. */
   readonly blockBytesMax: number;
   readonly prepared: PreparedWrites;
@@ -72,7 +74,8 @@ const noNumber: WriteNumber = { client: 0, sequence: 0 };
 
 /**
  * Invariants: the reported commit index never falls, and never passes the ring's end, the group's
- * commit index or a pause; commands are proposed only between `serve` and `leadershipLost`.
+ * commit index or a pause; commands are proposed only between `serve` and `leadershipLost`; the
+ * group accepts every command that waits for a round.
  */
 export class ShardLog implements ReplicatedLog {
   readonly memory: Uint8Array;
@@ -175,14 +178,19 @@ export class ShardLog implements ReplicatedLog {
   }
 
   reserve(commandBytes: number, isDelete = false, isPromised = false): number {
+    // Before the check below, because this block may fill the group's budget for entries.
+    if (frameEnd(this.#draftBytes, commandBytes) > this.#options.blockBytesMax) this.flush();
     const replica = this.#replica();
     if (this.#ballot === 0 || replica?.canPropose !== true) {
       throw notLeader(replica?.leader ?? null);
     }
     if (!isDelete) this.checkGrowth();
     else if (!isPromised) this.checkDeletes();
-    if (this.#options.driver.isOverloaded) return -1;
-    if (frameEnd(this.#draftBytes, commandBytes) > this.#options.blockBytesMax) this.flush();
+    if (this.#options.driver.isOverloaded) {
+      // Other shards may have caused it, and then this state applies nothing that frees room.
+      this.#options.driver.afterOverload(this.#options.roomFreed);
+      return -1;
+    }
     if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;
     const offset = this.#ring.reserve(commandBytes);
     if (offset < 0) return -1;
@@ -202,6 +210,17 @@ export class ShardLog implements ReplicatedLog {
     if (canWait) rounds.joinLater(this);
     else rounds.join(this);
     return index;
+  }
+
+  /** A leader's group may have entries of its own, such as a session's, after the ring's end. */
+  has(index: number): boolean {
+    if (index <= this.#ringIndex) return true;
+    return this.#ballot !== 0 && index < (this.#replica()?.nextIndex ?? 0);
+  }
+
+  checkInvariants(): void {
+    const isAccepted = this.#drafts.length === 0 || this.#replica()?.canPropose !== false;
+    assert(isAccepted, 'the group accepts every command that waits for a round');
   }
 
   hurry(index: number): void {

@@ -106,6 +106,7 @@ export class NodeDriver {
    * records are durable already.
    */
   readonly #durableRecords = new Map<number, number>();
+  readonly #afterOverload = new Set<() => void>();
   #events: NodeEvent[] = [];
   #stepping = false;
   #timer: { readonly atMs: number; readonly handle: TimerHandle } | null = null;
@@ -279,6 +280,11 @@ export class NodeDriver {
   /** Whether too many records wait for the log to accept proposals. */
   get isOverloaded(): boolean {
     return this.#journal.isOverloaded;
+  }
+
+  /** Calls back once, when `isOverloaded` has ended. */
+  afterOverload(callback: () => void): void {
+    this.#afterOverload.add(callback);
   }
 
   /**
@@ -510,10 +516,20 @@ export class NodeDriver {
     if (!this.isRunning) return;
     this.#journal.flush();
     this.fitness.durable(clock.monotonicMs(), log.inFlight > 0 || this.#journal.isWaiting);
+    if (this.#afterOverload.size > 0) this.#endOverload();
     const driven = this.#groups.get(group);
     if (driven === undefined) return;
     driven.journalled(sequence);
     this.#stepGroup(group, { type: 'durable', sequence });
+  }
+
+  #endOverload(): void {
+    for (const callback of this.#afterOverload) {
+      // The writes of one shard may overload the log again.
+      if (this.isOverloaded) return;
+      this.#afterOverload.delete(callback);
+      callback();
+    }
   }
 
   #logIsFull(): void {

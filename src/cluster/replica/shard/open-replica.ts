@@ -155,6 +155,7 @@ export class OpenReplica implements StoreReplica {
       memory: state.ring,
       appliedIndex: state.openedIndex,
       committed: (index, position) => this.store.logCommitted(index, position),
+      roomFreed: () => this.store.committer.roomFreed(),
       prepared: this.#prepared,
     });
     const meter = usingMemory(metrics.cachedReads, () => this.#memory);
@@ -410,6 +411,7 @@ export class OpenReplica implements StoreReplica {
   }
 
   checkInvariants(): void {
+    this.log.checkInvariants();
     this.store.checkInvariants();
     this.#deps.values.pins.checkInvariants();
     const { repair } = this.#values.upkeep;

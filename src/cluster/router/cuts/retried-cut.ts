@@ -93,7 +93,7 @@ export class RetriedCut implements Cut {
       close: async () => {
         if (isClosed) return;
         isClosed = true;
-        // A cursor may rethrow its error. The cursor of a failed cut may never close: do not wait.
+        // A cursor may rethrow its error. A node of a failed cut may be silent: do not wait.
         const closed = open?.cursor.close().catch(harmless('readers got the error'));
         if (this.#state.kind === 'taken') await closed;
         this.release();

@@ -56,9 +56,14 @@ export function noSpaceForState(): ThemisError {
   return new ThemisError('THEMIS_DISK_FULL', message);
 }
 
+function stateClosed(): ThemisError {
+  const message = 'The database was closed while something waited for its state.';
+  return new ThemisError('THEMIS_CLOSED', message);
+}
+
 /**
  * Invariants: the committed index never falls, and the applied index never passes it; one restart
- * runs at a time; a failure is final, and rejects every waiter.
+ * runs at a time; a failure or the close is final, and rejects every waiter, also a later one.
  */
 export class StateClient {
   readonly #control: StateControl;
@@ -88,6 +93,7 @@ export class StateClient {
   #isClosing = false;
   /** No restart may begin: the folder is about to be unlocked. */
   #isClosed = false;
+  #hasLoopEnded = false;
   /** The newest commit that arrived during `pause`. */
   #next: { readonly position: number; readonly index: number } | null = null;
 
@@ -233,8 +239,8 @@ export class StateClient {
   /** Resolves when everything up to `index` is applied; rejects when the state fails first. */
   whenApplied(index: number): Promise<void> {
     if (this.#appliedIndex >= index) return Promise.resolve();
-    if (this.#failure !== null) return Promise.reject(this.#failure);
-    if (this.#isClosing && this.isStalled) return Promise.reject(noSpaceForState());
+    const refusal = this.#refusal();
+    if (refusal !== null) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
       this.#waiters.push({ index, resolve, reject });
       this.#driver.wake();
@@ -250,8 +256,8 @@ export class StateClient {
 
   /** Resolves after a turn of the loop that has applied the committed records. */
   async #turn({ isDurable = false } = {}): Promise<void> {
-    if (this.#failure !== null) throw this.#failure;
-    if (this.#isClosing && this.isStalled) throw noSpaceForState();
+    const refusal = this.#refusal();
+    if (refusal !== null) throw refusal;
     const request = this.#control.requestSync(isDurable);
     const done = new Promise<void>((resolve, reject) => {
       this.#syncs.set(request, { index: 0, resolve, reject });
@@ -298,8 +304,15 @@ export class StateClient {
     this.#control.requestStop();
     this.#driver.wake();
     await this.#driver.close();
-    const message = 'The database was closed while something waited for its state.';
-    this.#rejectAll(new ThemisError('THEMIS_CLOSED', message));
+    this.#hasLoopEnded = true;
+    this.#rejectAll(stateClosed());
+  }
+
+  /** The error for a wait that the loop would never end, or null. */
+  #refusal(): ThemisError | null {
+    if (this.#failure !== null) return this.#failure;
+    if (this.#isClosing && this.isStalled) return noSpaceForState();
+    return this.#hasLoopEnded ? stateClosed() : null;
   }
 
   #watch(): void {

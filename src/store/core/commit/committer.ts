@@ -27,6 +27,7 @@
  * - Writes of one key take effect in call order, and so do the writes of one session.
  * - Proposals get increasing indexes, and a batch is encoded for the index that it gets.
  * - Waiting writes hold at most `waitingBytesMax` of memory, beside those in `ahead`.
+ * - A call waits only for an index that the log has, so no wait depends on a later write.
  * - Every failure (leadership lost, log blocked or failed) settles every unsettled write.
  */
 
@@ -201,6 +202,9 @@ export class Committer {
     this.#parked.checkInvariants();
     const isWaiting = this.openWriters > this.#open.size;
     assert(isWaiting === this.#waitingBytes > 0, 'the memory of waiting writes is counted');
+    for (const { index } of this.#onCommitted) {
+      assert(this.#log.has?.(index) !== false, 'a call waits only for an index that the log has');
+    }
   }
 
   /** Transactions see proposed writes, so this waits for the writes that have no room yet. */
@@ -304,9 +308,13 @@ export class Committer {
     return this.recentWrites.begin(this.#log.proposedIndex);
   }
 
-  /** Resolves when everything up to `index` is committed. */
+  /**
+   * Resolves when everything up to `index` is committed. Rejects with THEMIS_NOT_LEADER if a change
+   * of leader drops the index, before or after this call.
+   */
   whenCommitted(index: number): Promise<void> {
     if (index <= this.#log.committedIndex) return Promise.resolve();
+    if (this.#log.has?.(index) === false) return Promise.reject(leadershipLost());
     if (this.#ended !== null) return Promise.reject(this.#ended);
     this.#log.hurry?.(index);
     return new Promise((resolve, reject) => {

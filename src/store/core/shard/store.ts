@@ -433,7 +433,7 @@ export class Store {
       };
       const release = this.#hold(version);
       // A read that fails at a lost range would drop the pending writes just before that range.
-      const applied = this.#deps.state.client.applyForRead(version);
+      const applied = this.#applyForRead(version);
       const opened = applied.then(() => new AroundLost({ range, open, openLost: () => null }));
       return new HoldingCursor(new WaitingCursor(opened), release);
     }
@@ -584,10 +584,15 @@ export class Store {
     } catch (error) {
       throw this.counted(error);
     }
-    const apply = () => client.applyForRead(version);
-    const ready = canMerge ? this.committer.whenCommitted(version).catch(apply) : apply();
+    const ready = canMerge ? this.committer.whenCommitted(version) : this.#applyForRead(version);
     const released = ready.then(open).finally(() => liveSnapshots.release(version));
     return new WaitingCursor(released, this.#deps.metrics.countFailure);
+  }
+
+  /** Waits for the commit first: only a later write would take the state to a dropped version. */
+  async #applyForRead(version: number): Promise<void> {
+    if (version > this.committedIndex) await this.committer.whenCommitted(version);
+    await this.#deps.state.client.applyForRead(version);
   }
 
   /** Counts an error in the metrics and returns it. */

@@ -81,6 +81,7 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
       read: () => undefined,
     }),
     committed: (index, position) => told.push([index, position]),
+    roomFreed: () => undefined,
   });
   const endTurn = (): void => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task();
@@ -176,6 +177,19 @@ test('the frames of many short commands count towards the length of a block', ()
   endTurn();
   assert.is(replica.last.index, 21);
   for (const { frames } of replica.blocks) assert.ok(frames.length <= 180, `${frames.length}`);
+});
+
+test('no command is left behind a block that fills the budget of the group', () => {
+  const { replica, log, endTurn, put } = leading(undefined, 180);
+  const { length } = replica.blocks;
+  Object.defineProperty(replica, 'canPropose', { get: () => replica.blocks.length === length });
+  put('a'.repeat(50));
+  assert.is(
+    codeThrown(() => put('b'.repeat(50))),
+    'THEMIS_NOT_LEADER',
+  );
+  endTurn();
+  assert.is(replica.last.index, log.proposedIndex);
 });
 
 test('who does not serve is told who leads', () => {

@@ -263,4 +263,12 @@ test('closing stops the loop and rejects who still waits', async () => {
   assert.is(await waiting, 'THEMIS_CLOSED');
 });
 
+test('a closed state refuses later waits', async () => {
+  const { client } = world();
+  await client.close();
+  const waits = [client.whenApplied(12), client.sync()].map(outcome);
+  const late = turns().then(() => 'waits');
+  for (const wait of waits) assert.is(await Promise.race([wait, late]), 'THEMIS_CLOSED');
+});
+
 test.run();

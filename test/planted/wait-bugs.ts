@@ -1,0 +1,47 @@
+/** Bugs that leave a call waiting until the next write of its shard, or for ever. */
+import type { PlantedBug } from './run-planted.js';
+
+const quietWaits = 'test/cluster/replica/service/quiet-waits.test.js';
+
+export const waitBugs: readonly PlantedBug[] = [
+  {
+    name: 'waits: a call waits for an index that the log has dropped',
+    file: 'src/store/core/commit/committer.js',
+    find: 'this.#log.has?.(index) === false',
+    replace: 'false',
+    test: quietWaits,
+    expects: 'a version that a deposed leader drops',
+  },
+  {
+    name: 'waits: a scan waits for the state to apply a dropped version',
+    file: 'src/store/core/shard/store.js',
+    find: 'await this.committer.whenCommitted(version);',
+    replace: ';',
+    test: quietWaits,
+    expects: 'a version that a deposed leader drops',
+  },
+  {
+    name: 'waits: the end of an overload wakes no writer',
+    file: 'src/cluster/replica/driver/node-driver.js',
+    find: 'this.#afterOverload.add(callback);',
+    replace: '',
+    test: quietWaits,
+    expects: 'an overload by other shards has ended',
+  },
+  {
+    name: 'waits: a command is accepted after the block that has filled the budget',
+    file: 'src/cluster/replica/apply/shard-log.js',
+    find: 'this.#ballot === 0 || replica?.canPropose !== true',
+    replace: 'this.#ballot === 0',
+    test: 'test/cluster/replica/apply/shard-log.test.js',
+    expects: 'no command is left behind a block that fills',
+  },
+  {
+    name: 'waits: a closed state accepts waits',
+    file: 'src/store/core/apply/state-client.js',
+    find: 'this.#hasLoopEnded = true;',
+    replace: '',
+    test: 'test/store/core/apply/state-client.test.js',
+    expects: 'a closed state refuses later waits',
+  },
+];
