@@ -1,8 +1,19 @@
-/** Bugs of nodes and clients that the simulator must find in its profiles `nodes` and `reads`. */
+/** Bugs of nodes and clients that the simulator must find in its profiles of nodes. */
 import { repeatedCommand } from './command-bugs.js';
 import type { SimulatedBug } from './find-by-seeds.js';
 
 export const nodeBugs: readonly SimulatedBug[] = [
+  {
+    name: 'a scan waits at a deposed leader for a version that was dropped',
+    profile: 'quiet',
+    edits: [
+      {
+        file: 'src/store/core/shard/store.js',
+        find: 'canMerge ? this.committer.whenCommitted(version) :',
+        replace: 'canMerge ? client.applyForRead(version) :',
+      },
+    ],
+  },
   {
     name: 'a client never looks for other nodes',
     profile: 'nodes',

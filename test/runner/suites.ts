@@ -66,6 +66,7 @@ const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>
   'one-round': [4, 1],
   five: [4, 1],
   'two-away': [2, 1],
+  quiet: [4, 1],
 };
 
 function seedParts(): Part[] {

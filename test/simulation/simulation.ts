@@ -142,7 +142,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
     if (['engine', 'percolator', 'restarts'].includes(options.profile)) {
       return simulateEngine(options, loaded);
     }
-    if (['nodes', 'reads', 'one-round', 'five', 'two-away'].includes(options.profile)) {
+    if (['nodes', 'reads', 'one-round', 'five', 'two-away', 'quiet'].includes(options.profile)) {
       return new NodesSimulation(options, loaded).run();
     }
     if (options.profile === 'values') return new ValuesSimulation(options, loaded).run();

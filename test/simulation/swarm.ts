@@ -62,6 +62,7 @@ export const profiles = [
   'one-round', // a node leads all shards and keeps losing one, beside one-round commits and cuts
   'five', // five to seven nodes in zones, which change between three and five replicas
   'two-away', // a script with five replicas and two absent nodes; no call for a key may fail
+  'quiet', // a script that cuts off leaders; every kind of call must end without a later write
   // Simulations of their own: values/, archive/.
   'values', // large values on devices that vanish, rot or return from an old copy
   'archive', // a slow and failing bucket, with changing writers, clock steps and restores

@@ -61,6 +61,7 @@ export class EngineClient {
   #isStopped = false;
   /** Numbers of what is under way, in the recorder. */
   #open: readonly number[] = [];
+  #isOperating = false;
   #isWriting = false;
   #isScanning = false;
   #isCommitting = false;
@@ -73,7 +74,7 @@ export class EngineClient {
   }
 
   get isBusy(): boolean {
-    return this.#open.length > 0;
+    return this.#isOperating;
   }
 
   /** Begins no operation any more. */
@@ -84,7 +85,8 @@ export class EngineClient {
   /** The process that it talked to was killed: nobody answers. */
   lost(): void {
     this.#life++;
-    if (this.isBusy) this.#end('unknown');
+    this.#end('unknown');
+    this.#isOperating = false;
   }
 
   #think(): void {
@@ -99,6 +101,7 @@ export class EngineClient {
 
   async #operate(store: RoutedStore): Promise<void> {
     const life = this.#life;
+    this.#isOperating = true;
     try {
       await this.#chosen(store);
       if (life === this.#life) this.#around.answered();
@@ -112,9 +115,11 @@ export class EngineClient {
           new Error(`error: a client was told ${code} in ${this.#task}: ${messageOf(error)}`),
         );
       }
-      if (this.isBusy) this.#end(isDoubt && this.#isWriting ? 'unknown' : 'failed');
+      this.#end(isDoubt && this.#isWriting ? 'unknown' : 'failed');
     }
-    if (life === this.#life) this.#think();
+    if (life !== this.#life) return;
+    this.#isOperating = false;
+    this.#think();
   }
 
   /** Its current operation, for messages. */

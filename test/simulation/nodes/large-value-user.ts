@@ -36,6 +36,7 @@ export class LargeValueUser {
   /** The open operation's id in the recorder, and whether it writes. */
   #open: { readonly id: number; readonly isWrite: boolean } | null = null;
   #unread: AsyncGenerator<Buffer>[] = [];
+  #isOperating = false;
   #isStopped = false;
   #life = 0;
 
@@ -45,7 +46,7 @@ export class LargeValueUser {
   }
 
   get isBusy(): boolean {
-    return this.#open !== null;
+    return this.#isOperating;
   }
 
   stop(): void {
@@ -54,6 +55,7 @@ export class LargeValueUser {
 
   lost(): void {
     this.#life++;
+    this.#isOperating = false;
     this.#unread = [];
     if (this.#open !== null) this.#deps.recorder.unknown(this.#open.id);
     this.#open = null;
@@ -78,6 +80,7 @@ export class LargeValueUser {
   async #operate(store: RoutedStore): Promise<void> {
     const life = this.#life;
     const choice = this.#deps.random.below(10);
+    this.#isOperating = true;
     try {
       if (choice < 4) await this.#write(store);
       else if (choice < 8 || this.#unread.length === unreadMax) await this.#read(store);
@@ -86,7 +89,9 @@ export class LargeValueUser {
       if (life !== this.#life) return;
       this.#failed(error);
     }
-    if (life === this.#life) this.#think();
+    if (life !== this.#life) return;
+    this.#isOperating = false;
+    this.#think();
   }
 
   #failed(error: unknown): void {

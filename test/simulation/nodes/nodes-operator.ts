@@ -48,7 +48,7 @@ export class NodesOperator {
       machine.start();
     });
     plan.every('leave', swarm.leaveMs, (draw) => this.#remove(draw));
-    plan.every('move', swarm.moveMs, (draw) => this.#move(draw));
+    plan.every('move', swarm.moveMs, (draw) => this.move(draw));
     plan.every('split', swarm.splitMs, (draw) => {
       const shard = 1 + draw.below(swarm.shards);
       note(`shard ${shard} is to be split`);
@@ -118,11 +118,13 @@ export class NodesOperator {
     this.#deps.scheduler.after(lookMs, () => void this.#look());
   }
 
-  #move(draw: RandomStream): void {
+  /** Moves a replica of a shard, by default of any. */
+  move(draw: RandomStream, wanted?: number): void {
     const { machines, note } = this.#deps;
     const ready = machines.flatMap(({ node }) => (node?.phase === 'ready' ? [node] : []));
     const seen = ready[0]?.status();
-    const shard = seen?.shards[draw.below(seen.shards.length)];
+    const drawn = seen?.shards[draw.below(seen.shards.length)];
+    const shard = seen?.shards.find((one) => one.shard === wanted) ?? drawn;
     if (seen === undefined || shard === undefined) return;
     const from = shard.members[draw.below(shard.members.length)] as number;
     const free = seen.nodes.filter(({ node }) => !shard.members.includes(node));

@@ -28,10 +28,12 @@ import {
   type NodesSwarm,
   nodesSwarmOf,
   oneRoundSwarmOf,
+  quietSwarmOf,
   readsSwarmOf,
   twoAwaySwarmOf,
 } from './nodes-swarm.js';
 import { type NodesUser, type UsersDeps, usersOf } from './nodes-users.js';
+import { QuietRounds } from './quiet-rounds.js';
 import { SimClientProcess } from './sim-client-process.js';
 import { SimLand } from './sim-land.js';
 import { addressOf, SimMachine } from './sim-machine.js';
@@ -59,6 +61,7 @@ const swarms: Partial<Record<SimulationOptions['profile'], typeof nodesSwarmOf>>
   'one-round': oneRoundSwarmOf,
   five: fiveSwarmOf,
   'two-away': twoAwaySwarmOf,
+  quiet: quietSwarmOf,
 };
 
 export class NodesSimulation {
@@ -67,7 +70,7 @@ export class NodesSimulation {
   readonly #faults: NodesFaults;
   readonly #operator: NodesOperator;
   /** Replaces the random faults. */
-  readonly #script: TwoAway | null;
+  readonly #script: TwoAway | QuietRounds | null;
   readonly #land: SimLand;
   readonly #machines: readonly SimMachine[];
   readonly #twin: NodeTwin;
@@ -121,7 +124,8 @@ export class NodesSimulation {
     };
     this.#clients = Array.from({ length: swarm.clients }, (_, at) => {
       const own: NodesUser[] = [];
-      const client = this.#newClient(`client ${at + 1}`, own, kernel);
+      const timeoutMs = at === swarm.clients - 1 ? swarm.timeoutMs : undefined;
+      const client = this.#newClient(`client ${at + 1}`, own, kernel, timeoutMs);
       own.push(...usersOf(at, client, used));
       users.push(...own);
       return client;
@@ -134,7 +138,8 @@ export class NodesSimulation {
     const operator = new NodesOperator(cluster);
     this.#operator = operator;
     const scripted = { ...cluster, run, operator, clients: this.#clients };
-    this.#script = options.profile === 'two-away' ? new TwoAway(scripted) : null;
+    if (options.profile === 'quiet') this.#script = new QuietRounds(scripted, used.answered);
+    else this.#script = options.profile === 'two-away' ? new TwoAway(scripted) : null;
     this.#faults = new NodesFaults({
       ...cluster,
       clients: this.#clients,
@@ -185,6 +190,7 @@ export class NodesSimulation {
     name: string,
     users: readonly NodesUser[],
     { kernel }: LoadedKernel,
+    timeoutMs: number | undefined,
   ): SimClientProcess {
     const { seed, scheduler, note, fail } = this.#run;
     return new SimClientProcess({
@@ -194,6 +200,7 @@ export class NodesSimulation {
       kernel,
       random: seededRandom(seed).stream(name),
       places: this.#machines.map(({ number }) => addressOf(number)),
+      timeoutMs,
       note,
       lost: () => {
         for (const user of users) user.lost();

@@ -22,6 +22,8 @@ export interface NodesSwarm {
   /** Processes with a router each, and users of each. */
   readonly clients: number;
   readonly users: number;
+  /** The option of the last client; absent for none. */
+  readonly timeoutMs?: number;
   readonly keys: number;
   readonly valueBytesMax: number;
   /** Virtual time with faults, then without. */
@@ -225,6 +227,17 @@ export function twoAwaySwarmOf(random: RandomStream): NodesSwarm {
     hasLargeValues: false,
   };
   return { ...swarm, ...load, nodes: 5 + random.below(3), spares: 0, nodeLostMs: 15 * 60_000 };
+}
+
+/** For quiet-rounds.ts, which makes its own calls and faults. */
+export function quietSwarmOf(random: RandomStream): NodesSwarm {
+  return {
+    ...readsSwarmOf(random),
+    ...{ nodes: 4, hasAudits: false, hasTransactions: false, drift: 0, nodeLostMs: 15 * 60_000 },
+    bufferBytes: 1024 * KiB,
+    areBusy: random.chance(0.5),
+    timeoutMs: 200 + random.below(2_000),
+  };
 }
 
 /** Without the faults that all nodes have in common. */

@@ -24,6 +24,8 @@ export interface ClientProcessDeps {
   readonly kernel: Kernel;
   readonly random: RandomStream;
   readonly places: readonly string[];
+  /** The option of `connect`. */
+  readonly timeoutMs?: number | undefined;
   readonly note: (what: string) => void;
   /** Nobody answers the users of the process any more. */
   readonly lost: () => void;
@@ -46,6 +48,10 @@ export class SimClientProcess {
 
   get name(): string {
     return this.#deps.name;
+  }
+
+  get timeoutMs(): number | undefined {
+    return this.#deps.timeoutMs;
   }
 
   get clock(): SimClock | null {
@@ -82,7 +88,7 @@ export class SimClientProcess {
   }
 
   #open(life: SimLife): void {
-    const { places, kernel, random, land, note, fail } = this.#deps;
+    const { places, kernel, random, land, timeoutMs, note, fail } = this.#deps;
     const { clock, timers } = life;
     const machine = {
       kernel,
@@ -96,7 +102,7 @@ export class SimClientProcess {
       calls: nodeJsonCalls(),
       dial: land.dialOf(life),
     };
-    openClientStore(places, { insecure: true }, connectMs, machine).then(
+    openClientStore(places, { insecure: true, timeoutMs }, connectMs, machine).then(
       (store) => {
         if (this.#life !== life) return;
         note(`${this.name} is connected`);

@@ -187,6 +187,16 @@ export class SimMachine {
     if (node?.isRunning === true) for (const host of node.hosts) host.replica?.checkInvariants();
   }
 
+  /** The first replica that still holds a version or a write for a call, or null. */
+  whyNotIdle(): string | null {
+    for (const { group, replica } of this.#engine?.node.hosts ?? []) {
+      const { liveSnapshots = 0, openWriters = 0 } = replica ?? {};
+      if (liveSnapshots + openWriters === 0) continue;
+      return `node ${this.number} has ${liveSnapshots} readers and ${openWriters} writers of shard ${group}`;
+    }
+    return null;
+  }
+
   replicaOf(group: number) {
     return this.#engine?.node.driver?.replica(group);
   }
