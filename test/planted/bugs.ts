@@ -26,8 +26,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a repair that waits for a hung node holds the memory of reads',
     file: 'src/cluster/replica/values/cluster-values.js',
-    find: `const slab = this.#repairSlab;`,
-    replace: `const slab = this.#slab;`,
+    find: `slab: this.#repairSlab,`,
+    replace: `slab: this.#slab,`,
     test: 'test/simulation/nodes/sick-disk.test.js',
     expects: 'repairs that wait for a hung follower hold up no get, and its node may stop',
   },

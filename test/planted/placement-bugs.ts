@@ -6,8 +6,34 @@ const balance = 'src/cluster/replica/values/fragment-balance.js';
 const hosts = 'src/cluster/replica/values/cluster-fragment-hosts.js';
 const simulated = 'test/simulation/nodes/balance.test.js';
 const hostsTest = 'test/cluster/replica/values/cluster-fragment-hosts.test.js';
+const copies = 'src/cluster/replica/values/whole-copies.js';
+const copiesTest = 'test/cluster/replica/values/whole-copies.test.js';
 
 export const placementBugs: readonly PlantedBug[] = [
+  {
+    name: 'copies: a fourth node takes parity from large values',
+    file: 'src/cluster/replica/values/cluster-code.js',
+    find: 'Math.max(parityOfSmallValues(shape), minorityOf(nodes))',
+    replace: 'nodes <= replicas ? parityOfSmallValues(shape) : minorityOf(nodes)',
+    test: 'test/cluster/replica/values/cluster-code.test.js',
+    expects: 'a further node never makes a large value less safe',
+  },
+  {
+    name: 'copies: the old fragments go before all whole copies exist',
+    file: copies,
+    find: 'sound.length <= parity ||',
+    replace: 'sound.length === 0 ||',
+    test: copiesTest,
+    expects: 'a change of the cluster takes no redundancy',
+  },
+  {
+    name: 'copies: whole copies go before the stored code has all its fragments again',
+    file: 'src/storage/blob/blob-repair.js',
+    find: "isWhole || copy.state !== 'sound'",
+    replace: 'true',
+    test: copiesTest,
+    expects: 'a change of the cluster takes no redundancy',
+  },
   {
     name: 'placement: a zone with half of the voters is not critical',
     file: 'src/store/health/zone-health.js',

@@ -2,6 +2,8 @@
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
 import {
+  clusterLevel,
+  featureLevel,
   type NodeMembership,
   type NodeStart,
   replicasWantedIn,
@@ -285,7 +287,9 @@ async function openValues(
   const zones = () => new Map(topology?.().nodes.map((record) => [record.node, record.zone]));
   const replicas = () => replicasWantedIn(topology?.() ?? {});
   const compresses = () => options.compression;
-  const cluster = { clusterId, node, nodes, zones, replicas, compresses };
+  const lost = () => topology?.().nodes.filter(({ state }) => state === 'LOST').length ?? 0;
+  const adaptsValues = () => topology !== undefined && clusterLevel(topology()) >= featureLevel;
+  const cluster = { clusterId, node, nodes, zones, replicas, lost, adaptsValues, compresses };
   const bytesMax = (): number => {
     // A node can leave only without fragments, and repair moves no replaced value.
     if (topology?.().nodes.some(({ state }) => state === 'DRAINING')) return 0;

@@ -6,6 +6,7 @@
  *
  * Invariant: a copy is deleted only after the copy that stays was read from its disk and verified.
  * An interrupted repair therefore leaves at worst a surplus copy, which the next one deletes.
+ * A sound copy stays until its stripe is whole, because it may make up for a missing fragment.
  */
 import type { WorkMeter } from '../../runtime/background/index.js';
 import {
@@ -65,6 +66,7 @@ async function repairStripe(
   stripe: number,
 ): Promise<void> {
   const { plan, appends } = await writeMissing(deps, value, stripe);
+  const replaced: { readonly name: FragmentName; readonly copy: FragmentCopy }[] = [];
   const outcomes = await Promise.allSettled(
     plan.fragments.map(async ({ number, kept, surplus }) => {
       if (kept !== null && surplus.length === 0) return;
@@ -78,13 +80,17 @@ async function repairStripe(
         throw notReadBack(name, defect);
       }
       if (kept === null) deps.rebuilt();
-      await Promise.all(surplus.map((copy) => value.drop(name, copy)));
+      replaced.push(...surplus.map((copy) => ({ name, copy })));
     }),
   );
-  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-  if (plan.fragments.some(({ number, kept }) => kept === null && !appends.has(number))) {
-    throw deps.places.tooFew(value.manifest);
-  }
+  const lacksPlace = plan.fragments.some(
+    ({ number, kept }) => kept === null && !appends.has(number),
+  );
+  const isWhole = !lacksPlace && outcomes.every(({ status }) => status === 'fulfilled');
+  const dropped = replaced.filter(({ copy }) => isWhole || copy.state !== 'sound');
+  const drops = await Promise.allSettled(dropped.map(({ name, copy }) => value.drop(name, copy)));
+  for (const one of [...outcomes, ...drops]) if (one.status === 'rejected') throw one.reason;
+  if (lacksPlace) throw deps.places.tooFew(value.manifest);
 }
 
 interface WrittenStripe {
@@ -100,7 +106,7 @@ async function writeMissing(
 ): Promise<WrittenStripe> {
   const { manifest } = value;
   const length = stripeLength(manifest, stripe);
-  const bytes = slotBytes(manifest, length);
+  const bytes = slotBytes((value.stored ?? value).manifest, length);
   const write = async (offset: number, meter: WorkMeter): Promise<WrittenStripe> => {
     const plan = planStripe(value, stripe);
     const targets = chooseTargets(plan, value.targets(), value.zones);

@@ -8,6 +8,7 @@ import type { ThemisError } from '../../runtime/base/index.js';
 import type { FragmentName } from '../device/index.js';
 import type { ZoneOf } from './fragment-placement.js';
 import type { Manifest } from './manifest.js';
+import type { Code } from './redundancy.js';
 import type { PlaceFacts } from './shard-health-report.js';
 import type { SharedSlab } from './shared-slab.js';
 
@@ -42,6 +43,8 @@ export interface PlaceZones {
 /** The fragments of one value. Methods receive only copies that this object returned. */
 export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
   readonly manifest: Manifest;
+  /** If each fragment of `manifest` stands for a whole copy: the value in its stored code. */
+  readonly stored?: LocatedValue;
   /** Absent for the devices of one machine. */
   readonly zones?: PlaceZones;
   /** In order of preference. */
@@ -65,8 +68,6 @@ export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
   drop(name: FragmentName, copy: Copy): Promise<void>;
 }
 
-export type ValueCode = Pick<Manifest, 'data' | 'parity'>;
-
 export interface FragmentHosts {
   /** Memory for stripes that are being rebuilt. */
   readonly slab: SharedSlab;
@@ -80,14 +81,14 @@ export interface FragmentHosts {
   /** True in a one-node cluster, where a readable value has all the redundancy possible. */
   readonly isAlone?: boolean;
   /**
-   * Changes when a node joins, leaves or may have lost fragments, and when values need more copies.
+   * Changes when a node joins, leaves or may have lost fragments, and when values may need another code.
    * Absent for devices.
    */
   readonly lossMarks?: string;
   /** Absent for nodes, whose states the cluster reports. */
   readonly health?: PlaceFacts;
-  /** The parity that `locate` reports, if above the manifest's; repair adds the rest. */
-  parityOf?(code: ValueCode, key?: Uint8Array): number;
+  /** The code that `locate` reports for a stored value, if it may differ. */
+  keptCode?(stored: Code, key?: Uint8Array): Code;
   /** Reads indexes only. Results are in the order of the values. */
   locate(values: readonly CatalogValue[]): Promise<readonly LocatedValue[]>;
   /** The error for a stripe that has more fragments than there are places. */

@@ -43,13 +43,18 @@ export type {
   FragmentHosts,
   LocatedValue,
   PlaceZones,
-  ValueCode,
 } from './fragment-hosts.js';
 export { chunksOfKey, namingKey, namingWrittenKey, quotedKey, valueOfKey } from './lost-value.js';
 export { decodeManifest, digestOf, lengthOf, type Manifest, nonceBytes } from './manifest.js';
 export { readFrames } from './read-frames.js';
 export { isSamePlace } from './read-triage.js';
-export { codeOfRedundancy, type DurableCode, durableCode, RedundancyRules } from './redundancy.js';
+export {
+  type Code,
+  codeOfRedundancy,
+  type DurableCode,
+  durableCode,
+  RedundancyRules,
+} from './redundancy.js';
 export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 export {
   defineRepairMetrics,

@@ -23,10 +23,11 @@ import type { BlobEntry } from '../state/index.js';
 import type { BlobListing, RepairBlobs } from './blob-ports.js';
 import { repairStripes } from './blob-repair.js';
 import { CatalogLookup, catalogPages } from './catalog-lookup.js';
-import type { CatalogValue, FragmentHosts, LocatedValue, ValueCode } from './fragment-hosts.js';
+import type { CatalogValue, FragmentHosts, LocatedValue } from './fragment-hosts.js';
 import { namingKey, quotedKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { PlacementTally } from './placement-tally.js';
+import type { Code } from './redundancy.js';
 import type { RepairMetrics } from './repair-metrics.js';
 import { RepairQueue } from './repair-queue.js';
 import { type BlobRange, isInRange, type RepairOutcomes, RepairWatch } from './repair-watch.js';
@@ -170,12 +171,12 @@ export class ShardRepair {
   }
 
   /** Records that a value with this code is being written. */
-  writes(code: ValueCode, key?: Uint8Array): void {
-    this.#writtenParity[0] = Math.min(this.#writtenParity[0], this.#parityOf(code, key));
+  writes(code: Code, key?: Uint8Array): void {
+    this.#writtenParity[0] = Math.min(this.#writtenParity[0], this.#keptCode(code, key).parity);
   }
 
-  #parityOf(code: ValueCode, key?: Uint8Array): number {
-    return this.#deps.places.parityOf?.(code, key) ?? code.parity;
+  #keptCode(stored: Code, key?: Uint8Array): Code {
+    return this.#deps.places.keptCode?.(stored, key) ?? stored;
   }
 
   get report(): ShardHealthReport {
@@ -345,8 +346,9 @@ export class ShardRepair {
         for (const { manifest, key } of values) {
           unseen.delete(manifest.blob);
           counts.bytes += deviceBytes(manifest);
-          counts.widthMax = Math.max(counts.widthMax, manifest.data + manifest.parity);
-          counts.parityMin = Math.min(counts.parityMin, this.#parityOf(manifest, key));
+          const { data, parity } = this.#keptCode(manifest, key);
+          counts.widthMax = Math.max(counts.widthMax, data + parity);
+          counts.parityMin = Math.min(counts.parityMin, parity);
         }
         if (!(await pass.step(() => this.#inspect(values, placement)))) isWhole = false;
       }

@@ -33,7 +33,7 @@ export interface StripePlan {
   readonly isBalancing?: true;
 }
 
-type ValueCopies = Pick<LocatedValue, 'manifest' | 'copies' | 'targets' | 'zones'>;
+type ValueCopies = Pick<LocatedValue, 'manifest' | 'stored' | 'copies' | 'targets' | 'zones'>;
 
 const noZones: PlaceZones = { zoneOf: oneZone, refusing: new Set(), canMove: false };
 
@@ -74,7 +74,12 @@ export function planStripe(value: ValueCopies, stripe: number): StripePlan {
     return { number, kept, surplus };
   });
   fragments.sort((a, b) => a.number - b.number);
-  const plan = { stripe, spare: counted.size - data, fragments };
+  let spare = counted.size - data;
+  // Until a stripe has all its whole copies, it lacks some, and its stored code protects it too.
+  if (value.stored !== undefined && spare < parity) {
+    spare = Math.max(spare, Math.min(planStripe(value.stored, stripe).spare, parity - 1));
+  }
+  const plan = { stripe, spare, fragments };
   if (!zones.canMove || fragments.some(needsWork)) return plan;
   const targets = value.targets();
   const spread = withMoves(fragments, targets, zones, blob + stripe);

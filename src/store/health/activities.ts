@@ -191,14 +191,14 @@ function shardProgress(all: readonly { readonly group: number }[], left: typeof 
   return { done: count(all) - count(left), total: count(all) };
 }
 
-/** Values keep their code, and each fragment of a stripe needs a node of its own. */
+/** A value keeps a code that the user chose, and each fragment of a stripe needs a node of its own. */
 function roomForFragments(node: number, { nodes }: ClusterReport): string | null {
   const width = Math.max(...nodes.map(({ report }) => report?.stripeWidthMax ?? 0));
   const staying = nodes.filter(({ state }) => state === 'ACTIVE').length;
   if (width <= staying) return null;
   return (
     `a further node: some large values have ${width} fragments, and ${plural(staying, 'node')} ` +
-    `would remain. Add a node, write those values again, or run themis cluster stay ${node}`
+    `would remain. Add a node, or run themis cluster stay ${node}`
   );
 }
 

@@ -289,7 +289,7 @@ function lackOfNodes(cluster: ClusterReport): string[] {
 function replicaCaveats(cluster: ClusterReport): string[] {
   if (replicasWantedIn(cluster) === limits.replicasDefault) return [];
   const narrow =
-    'Some large values were written with one fragment of parity, and can lose only one node. ' +
-    'Write them again.';
-  return parityOf(cluster) === 1 ? [narrow] : [];
+    'Some large values can lose only one node: the option redundancy gave them one parity ' +
+    'fragment, or the upgrade of the cluster is not finished.';
+  return parityOf(cluster) === 1 && cluster.nodes.length > 2 ? [narrow] : [];
 }

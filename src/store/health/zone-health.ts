@@ -33,10 +33,9 @@ export function judgeZones(cluster: ClusterReport, groups: readonly GroupHealth[
 export function zoneFinding({ zone, groups, largeValues }: CriticalZone): string {
   const stops = groups.length > 0 ? [`stop ${groupsName(groups)}`] : [];
   const hides = largeValues > 0 ? [`make ${plural(largeValues, 'large value')} unreadable`] : [];
-  const advice = groups.length > 0 ? '' : ', or write those values again';
   return (
     `The loss of zone ${zone} would ${[...stops, ...hides].join(' and ')}. ` +
-    `If that lasts, add nodes in other zones${advice}.`
+    'If that lasts, add nodes in other zones.'
   );
 }
 

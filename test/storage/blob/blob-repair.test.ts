@@ -173,13 +173,13 @@ test('the old copy stays when the new one does not read back', async () => {
   assert.equal(damaged.devices(), new Set([1]));
 });
 
-test('a new copy does not count when its device is removed, and others do', async () => {
+test('a new copy does not count when its device is removed, and sound copies stay', async () => {
   const plan = { places: [0, 1, 1], damaged: [0], leaves: 0 };
   const { run, heard } = played(plan);
   assert.is(await run(), 'THEMIS_DEVICE_FAILED');
   assert.equal(
     heard.filter((line) => /^(append|forget)/.test(line)),
-    ['append 0 to 0', 'append 2 to 2', 'forget 2 on 1'],
+    ['append 0 to 0', 'append 2 to 2'],
   );
 });
 

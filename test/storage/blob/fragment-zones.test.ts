@@ -10,11 +10,10 @@ import type { Manifest } from '../../../src/storage/blob/manifest.js';
 import { chooseTargets, planValue } from '../../../src/storage/blob/stripe-plan.js';
 import { type StripeDeps, StripeWrite } from '../../../src/storage/blob/stripe-write.js';
 import * as fc from '../../fixtures/properties.js';
-import { layouts, leastLosses, lossesOf } from '../../fixtures/zone-layouts.js';
+import { layouts, leastLosses, lossesOf, shapeOf } from '../../fixtures/zone-layouts.js';
 
-function codeOf(layout: string) {
-  const sizes = [...Map.groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
-  return codeOfCluster(layout.length, sizes, undefined);
+function codeOf(layout: string, replicas = 3) {
+  return codeOfCluster(shapeOf(layout, replicas));
 }
 
 /** The nodes that store a stripe, counted from 0. */
@@ -51,8 +50,7 @@ test('a put has the best spread, also when a node refuses its fragment', async (
 
 test('with five replicas a value written with two nodes away can lose two more', async () => {
   const property = fc.property(layouts(5, 9), (layout) => {
-    const sizes = [...Map.groupBy(layout, (zone) => zone).values()].map(({ length }) => length);
-    const { data, parity, spare } = codeOfCluster(layout.length, sizes, undefined, 5);
+    const { data, parity, spare } = codeOf(layout, 5);
     assert.ok(spare === 2 && parity >= 2 && data + spare <= layout.length - 2);
   });
   await fc.assert(property);

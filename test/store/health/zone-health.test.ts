@@ -110,7 +110,7 @@ const rows: readonly (readonly [string, Partial<Cluster>, verdict: string, told:
   ['a a b', {}, 'degraded', /^The loss of zone a would stop shard 1\. /],
   ['a a default', {}, 'degraded', /^The loss of zone a would stop shard 1\. /],
   ['a a b', { values: [['a', 1]] }, 'degraded', /stop shard 1 and make 2 large values unreadable/],
-  ['a b c', { values: [['c', 2]] }, 'degraded', /zone c would make 4 large .* write those values/],
+  ['a b c', { values: [['c', 2]] }, 'degraded', /zone c would make 4 large .* add nodes/],
   ['a b c', { silent: (node) => node === 3 }, 'degraded', /^Node 3 does not answer\. All data/],
 ];
 

@@ -9,6 +9,7 @@ import { within } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   type CatalogValue,
+  type Code,
   digestOf,
   type FragmentCopy,
   type FragmentHosts,
@@ -17,15 +18,14 @@ import {
   type Manifest,
   type PlaceZones,
   type SharedSlab,
-  type ValueCode,
 } from '../../../storage/blob/index.js';
 import type { FragmentName } from '../../../storage/device/index.js';
 import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
-import { WithExtraCopies } from './extra-copies.js';
 import { FragmentBalance } from './fragment-balance.js';
 import type { FragmentSearch } from './fragment-search.js';
 import { sendFragment } from './nodes-as-devices.js';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
+import { type CodedValue, type HeldFragments, WholeCopies } from './whole-copies.js';
 
 export interface ClusterFragmentHostsDeps extends GatheringDeps {
   readonly kernel: Kernel;
@@ -37,8 +37,10 @@ export interface ClusterFragmentHostsDeps extends GatheringDeps {
   /** Whether the shard owns a key. During a split, two shards name the same values. */
   readonly owns: (key: Uint8Array) => boolean;
   readonly isReadOnly: boolean;
-  /** See `parityOfCopies`. Without a key: for keys that have no redundancy of their own. */
-  readonly parityWanted: (key?: Uint8Array) => number;
+  /** See `keptCode`; returns `stored` itself unless the value is kept as whole copies. */
+  readonly keptCode: (stored: Code, key?: Uint8Array) => Code;
+  /** Changes whenever the result of `keptCode` may change. */
+  readonly shapeMark: () => string;
 }
 
 export class ClusterFragmentHosts implements FragmentHosts {
@@ -84,9 +86,8 @@ export class ClusterFragmentHosts implements FragmentHosts {
     return this.#deps.nodes().length === 1;
   }
 
-  /** Copies raise the parity only where one fragment holds a whole stripe. */
-  parityOf({ data, parity }: ValueCode, key?: Uint8Array): number {
-    return data === 1 ? Math.max(parity, this.#deps.parityWanted(key)) : parity;
+  keptCode(stored: Code, key?: Uint8Array): Code {
+    return this.#deps.keptCode(stored, key);
   }
 
   get reachable(): number[] {
@@ -94,9 +95,9 @@ export class ClusterFragmentHosts implements FragmentHosts {
   }
 
   get lossMarks(): string {
-    const { nodes, parityWanted } = this.#deps;
+    const { nodes, shapeMark } = this.#deps;
     const marks = nodes().map(({ lossMark, isReachable }) => (isReachable ? lossMark : 'away'));
-    return `${marks} ${parityWanted()}`;
+    return `${marks} ${shapeMark()}`;
   }
 
   /**
@@ -142,15 +143,15 @@ export class ClusterFragmentHosts implements FragmentHosts {
       };
       const own = must(holders[at], 'holders of each value');
       const stored = new ValueOnNodes(term, manifest, own, zones);
-      const parity = this.parityOf(manifest, key);
-      return parity > manifest.parity ? new WithExtraCopies(stored, parity, this.slab) : stored;
+      const kept = this.keptCode(manifest, key);
+      return kept === manifest ? stored : new WholeCopies(stored, kept.parity);
     });
   }
 
   tooFew({ data, parity }: Manifest): ThemisError {
     const message =
       `A large value stored as ${data}+${parity} needs ${data + parity} nodes, one for each ` +
-      'fragment, and fewer can take one. Add a node, or repair the drive of one.';
+      'fragment, and fewer can take one. Add a node, or repair or enlarge the drive of one.';
     return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
   }
 }
@@ -164,7 +165,7 @@ interface ValueOnNodesDeps extends ClusterFragmentHostsDeps {
   readonly doubtful: Set<string>;
 }
 
-class ValueOnNodes implements LocatedValue {
+class ValueOnNodes implements CodedValue {
   readonly manifest: Manifest;
   readonly zones: NodeZones;
   readonly #deps: ValueOnNodesDeps;
@@ -182,18 +183,31 @@ class ValueOnNodes implements LocatedValue {
     this.#holders = holders;
   }
 
+  copies({ stripe, number }: FragmentName): FragmentCopy[] {
+    return this.holdings(stripe, [number]);
+  }
+
   /** Prefers the emptier node, so that an interrupted move is finished and not undone. */
-  copies(name: FragmentName): FragmentCopy[] {
+  holdings(stripe: number, among?: readonly number[]): HeldFragments[] {
     const { balance, doubtful } = this.#deps;
-    const at = name.stripe * (this.manifest.data + this.manifest.parity) + name.number;
-    const copies = this.#holders
-      .filter(({ found }) => found[at] === 1)
-      .map(({ node }): FragmentCopy => {
-        return { place: node.node, state: node.isLeaving ? 'leaving' : 'sound' };
-      });
-    if (copies.length < 2) return copies;
-    const doubt = ({ place }: FragmentCopy): number => Number(doubtful.has(copyKey(name, place)));
-    return copies.sort((a, b) => doubt(a) - doubt(b) || balance.compare(a.place, b.place));
+    const { blob, data, parity } = this.manifest;
+    const width = data + parity;
+    const asked = among ?? Array.from({ length: width }, (_, number) => number);
+    const holdings = this.#holders.flatMap(({ node, found }): HeldFragments[] => {
+      const numbers = asked.filter((number) => found[stripe * width + number] === 1);
+      const state = node.isLeaving ? 'leaving' : 'sound';
+      return numbers.length === 0 ? [] : [{ place: node.node, state, numbers }];
+    });
+    const doubt = ({ place, numbers }: HeldFragments): number => {
+      return Number(
+        numbers.some((number) => doubtful.has(copyKey({ blob, stripe, number }, place))),
+      );
+    };
+    return holdings.sort((a, b) => doubt(a) - doubt(b) || balance.compare(a.place, b.place));
+  }
+
+  hasRoom(place: number): boolean {
+    return this.#deps.balance.hasRoom(place, this.manifest.stripeBytes);
   }
 
   targets(): number[] {

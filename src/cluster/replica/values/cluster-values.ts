@@ -25,6 +25,7 @@ import {
   BlobPins,
   BlobWrites,
   type ByteRange,
+  type Code,
   decodeManifest,
   fragmentLength,
   type Manifest,
@@ -51,17 +52,20 @@ import type {
   ServedValues,
   ValueChunks,
   ValueService,
+  ValueStat,
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
 import {
   codeOfBegun,
   codeOfCluster,
-  parityOfCopies,
+  keptCode,
+  type NodeCounts,
   type Redundancies,
   redundancyOfKey,
+  withCopies,
 } from './cluster-code.js';
 import { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
-import { countPresent, FragmentSearch } from './fragment-search.js';
+import { countPresent, countWholeCopies, FragmentSearch } from './fragment-search.js';
 import { LocalFragments } from './local-fragments.js';
 import { nodesAsDevices } from './nodes-as-devices.js';
 import { RecentValues } from './recent-values.js';
@@ -79,13 +83,18 @@ export interface ClusterValuesDeps {
   readonly zones: () => ReadonlyMap<number, string>;
   /** The replicas of each shard that the directory wants. */
   readonly replicas: () => number;
+  /** See NodeCounts. */
+  readonly lost: () => number;
+  /**
+   * Whether repair may keep any value as whole copies. False until the ratchet has moved, because a
+   * leader of the previous release deletes them, and in an embedded cluster, which never grows.
+   */
+  readonly adaptsValues: () => boolean;
   /** Whether to compress a new value. */
   readonly compresses: () => boolean;
   /** See replacedBytesMax. */
   readonly replacedBytesMax: () => number;
 }
-
-const twoCopies = { mode: 'MIRROR', copies: 2 } as const;
 
 /** A value that a shard has dropped while this node led it. */
 export interface ReplacedValue extends SizedValue {
@@ -139,7 +148,7 @@ export class ClusterValues implements ValueService, ServedValues {
       incomplete: () => undefined,
     });
     this.#slab = new SharedSlab(random, limits.blobReadMemoryBytes);
-    // Extra copies may widen a stripe beyond one slot.
+    // Two shards can repair their widest stripes at once.
     this.#repairSlab = new SharedSlab(random, 2 * limits.blobSlotBytesMax);
     this.#search = new FragmentSearch(nodes, backend.timers);
     this.pins = new BlobPins(({ blob, stripes, width }) => {
@@ -161,18 +170,9 @@ export class ClusterValues implements ValueService, ServedValues {
 
   /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL and the errors of `chunks`. */
   async stage(chunks: ValueChunks, begun?: Uint8Array, key?: Uint8Array): Promise<Uint8Array> {
-    const { nodes, zones, replicas, options, backend } = this.#deps;
+    const { options, backend } = this.#deps;
     const beganMs = backend.clock.monotonicMs();
-    const all = nodes();
-    // Leaving nodes do not count, or the value would keep them from leaving. A cluster never
-    // shrinks below its replicas.
-    const staying = all.filter(({ isLeaving }) => !isLeaving);
-    const count = Math.max(staying.length, Math.min(all.length, replicas()));
-    const zoneOf = zones();
-    const sizes = [...Map.groupBy(staying, ({ node }) => zoneOf.get(node)).values()].map(
-      ({ length }) => length,
-    );
-    const own = codeOfCluster(count, sizes, redundancyOfKey(options, key), replicas());
+    const own = codeOfCluster(this.#shape, redundancyOfKey(options, key));
     const before = begun === undefined ? undefined : this.#decode(begun);
     const code = before === undefined ? own : codeOfBegun(before, own);
     const stream = await this.#writes.openStream(code, undefined, before);
@@ -265,10 +265,20 @@ export class ClusterValues implements ValueService, ServedValues {
     }
   }
 
-  /** Counts the fragments of a value on nodes that answer. */
-  async presentOf(manifest: Uint8Array): Promise<number> {
-    const counts = countPresent(this.#decode(manifest), await this.#searchFor(manifest).holders);
-    return counts.reduce((sum, count) => sum + count, 0);
+  /** Counts on the nodes that answer. A value has its stored code until it has a whole copy. */
+  async stat(bytes: Uint8Array, key: Uint8Array): Promise<ValueStat> {
+    const manifest = this.#decode(bytes);
+    const holders = await this.#searchFor(bytes).holders;
+    const kept = this.#keptCode(manifest, key);
+    const copies = countWholeCopies(manifest, holders);
+    const isCopied = kept !== manifest && !copies.includes(0);
+    const { data, parity } = isCopied ? kept : manifest;
+    const counts = isCopied ? copies : countPresent(manifest, holders);
+    const present = counts.reduce((sum, count) => sum + Math.min(count, data + parity), 0);
+    const { blob, length } = manifest;
+    const stripes = stripeCount(manifest);
+    const fragments = stripes * (data + parity);
+    return { bytes: length, large: { blob, data, parity, stripes, fragments, present } };
   }
 
   get reachesAllNodes(): boolean {
@@ -324,15 +334,17 @@ export class ClusterValues implements ValueService, ServedValues {
   }
 
   places(fence: RepairFence, owns: (key: Uint8Array) => boolean): ClusterFragmentHosts {
-    const { backend, nodes, zones, replicas, options } = this.#deps;
+    const { backend, nodes, zones, adaptsValues, options } = this.#deps;
     const { kernel } = backend.kernel;
     const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
-    const parityWanted = (key?: Uint8Array) => {
-      const option = redundancyOfKey(options, key) ?? (options.readOnly ? twoCopies : undefined);
-      return parityOfCopies(nodes().length, replicas(), option);
-    };
-    const slab = this.#repairSlab;
-    return new ClusterFragmentHosts({ ...this.#gathering, ...own, slab, owns, parityWanted });
+    return new ClusterFragmentHosts({
+      ...this.#gathering,
+      ...own,
+      slab: this.#repairSlab,
+      owns,
+      keptCode: (stored, key) => this.#keptCode(stored, key),
+      shapeMark: () => JSON.stringify([this.#shape, adaptsValues()]),
+    });
   }
 
   /** See FragmentSearch. */
@@ -350,6 +362,29 @@ export class ClusterValues implements ValueService, ServedValues {
     this.#isClosed = true;
     this.replaced.close();
     await this.#writes.close();
+  }
+
+  get #shape(): NodeCounts {
+    const { nodes, zones, lost } = this.#deps;
+    const [all, zoneOf, replicas] = [nodes(), zones(), this.#deps.replicas()];
+    // Leaving nodes do not count, or a value would keep them from leaving. A cluster never shrinks
+    // below its replicas.
+    const staying = all.filter(({ isLeaving }) => !isLeaving);
+    const byZone = Map.groupBy(staying, ({ node }) => zoneOf.get(node));
+    return {
+      nodes: Math.max(staying.length, Math.min(all.length, replicas)),
+      zoneSizes: [...byZone.values()].map(({ length }) => length),
+      replicas,
+      lost: lost(),
+    };
+  }
+
+  #keptCode(stored: Code, key?: Uint8Array): Code {
+    const { options, adaptsValues } = this.#deps;
+    const [shape, option] = [this.#shape, redundancyOfKey(options, key)];
+    if (option !== undefined || adaptsValues()) return keptCode(stored, shape, option);
+    // A read-only store cannot add a third copy, so it does not report one as missing.
+    return withCopies(stored, shape.nodes, options.readOnly ? 1 : limits.replicasDefault - 1);
   }
 
   #searchFor(manifest: Uint8Array, nodes?: readonly FragmentNode[]): ValueSearch {

@@ -57,12 +57,18 @@ export class FragmentBalance {
     return fullnessOf(this.#spaces.get(a)) - fullnessOf(this.#spaces.get(b));
   }
 
+  /** Whether a node may take bytes that replace no lost fragment. */
+  hasRoom(node: number, bytes: number): boolean {
+    const space = this.#spaces.get(node);
+    if (space === undefined) return false;
+    return space.usedBytes + bytes <= (space.capacityBytes * limits.balancedFullPercentMax) / 100;
+  }
+
   /** Whether a fragment of this size should move between the nodes. */
   evens(from: number, to: number, bytes: number): boolean {
     const [source, target] = [this.#spaces.get(from), this.#spaces.get(to)];
     if (source === undefined || target === undefined) return false;
-    const bytesMax = (target.capacityBytes * limits.balancedFullPercentMax) / 100;
-    if (target.usedBytes + bytes > bytesMax) return false;
+    if (!this.hasRoom(to, bytes)) return false;
     const margin = 1 + limits.balanceMarginPercent / 100;
     // Compares the nodes halfway through the move, which is what lowers the sum of the squares.
     const isFuller = (ofSource = 0, ofTarget = 0): boolean => {

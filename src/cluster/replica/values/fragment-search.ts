@@ -109,3 +109,11 @@ export function countPresent(manifest: Manifest, holders: readonly Holder[]): nu
     return count;
   });
 }
+
+/** For each stripe of a value, the number of nodes that have enough fragments to restore it. */
+export function countWholeCopies(manifest: Manifest, holders: readonly Holder[]): number[] {
+  const ofNodes = holders.map((holder) => countPresent(manifest, [holder]));
+  return Array.from({ length: stripeCount(manifest) }, (_, stripe) => {
+    return ofNodes.filter((counts) => (counts[stripe] ?? 0) >= manifest.data).length;
+  });
+}

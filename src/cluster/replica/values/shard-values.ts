@@ -10,7 +10,6 @@ import {
   type ByteRange,
   decodeManifest,
   sizedExtent,
-  stripeCount,
 } from '../../../storage/blob/index.js';
 import { type BlobReference, blobOf } from '../../../storage/state/index.js';
 import { lostBeforeWrite, type ValueStat } from '../../../store/contract/index.js';
@@ -148,13 +147,8 @@ export class ShardValues implements StoreBlobs {
     return this.#deps.values.read(manifest, range);
   }
 
-  async stat({ manifest, blob }: BlobReference): Promise<ValueStat> {
-    const layout = decodeManifest(this.#deps.kernel, manifest);
-    const { data, parity, length } = layout;
-    const stripes = stripeCount(layout);
-    const fragments = stripes * (data + parity);
-    const present = await this.#deps.values.presentOf(manifest);
-    return { bytes: length, large: { blob, data, parity, stripes, fragments, present } };
+  stat({ manifest }: BlobReference, key: Uint8Array): Promise<ValueStat> {
+    return this.#deps.values.stat(manifest, key);
   }
 
   unreferenced(blobs: readonly BlobReference[]): void {

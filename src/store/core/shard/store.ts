@@ -88,7 +88,7 @@ export interface StoreBlobs extends BlobSink {
   read(reference: BlobReference): Promise<Buffer>;
   readSync(reference: BlobReference): Buffer;
   readStream(reference: BlobReference, range: ByteRange): AsyncIterable<Buffer>;
-  stat(reference: BlobReference): Promise<ValueStat>;
+  stat(reference: BlobReference, key: Uint8Array): Promise<ValueStat>;
   /** Called with the large values that no readable version references any more. */
   unreferenced(blobs: readonly BlobReference[]): void;
   /** Rejects waiting writes, and acknowledges durable ones. Absent where a node owns the devices. */
@@ -356,7 +356,7 @@ export class Store {
   async stat(key: Uint8Array): Promise<ValueStat | undefined> {
     const value = await this.#stored(key);
     if (value === undefined) return undefined;
-    if (value instanceof BlobReference) return this.#deps.blobs.stat(value);
+    if (value instanceof BlobReference) return this.#deps.blobs.stat(value, key);
     return { bytes: value.length, large: null };
   }
 

@@ -2,6 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { withCopies } from '../../../../src/cluster/replica/values/cluster-code.js';
 import { ClusterFragmentHosts } from '../../../../src/cluster/replica/values/cluster-fragment-hosts.js';
 import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.js';
 import { unmetered, type WorkMeter } from '../../../../src/runtime/background/index.js';
@@ -44,7 +45,8 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1, isOwned = t
   const places = new ClusterFragmentHosts({
     isReadOnly: false,
     owns: () => isOwned,
-    parityWanted: () => parity,
+    keptCode: (stored) => withCopies(stored, nodes.length, parity),
+    shapeMark: () => '',
     slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),
     compute: {} as BlobCompute,
     timers: memoryTimers(new ManualClock()),
@@ -122,10 +124,8 @@ test('a shard that does not own the key neither moves nor deletes a sound copy',
 });
 
 test('with five replicas, the second copy of a fragment stays as a third fragment', async () => {
-  const { run, calls, places } = clusterWith({}, 2);
+  const { run, calls } = clusterWith({}, 2);
   assert.equal([await run(), calls], ['ok', []]);
-  const parities = [1, 2].map((data) => places.parityOf({ data, parity: 1 }));
-  assert.equal(parities, [2, 1], 'copies do not help a value of 2+1');
 });
 
 test('an unreachable node blocks repair until it is given up', () => {
