@@ -4,7 +4,7 @@ import { whyNoThreads } from '../io/index.js';
 
 /** Its direct cause has no code: an ENOENT or EACCES there would blame the files of the task. */
 export function threadFailure(message: string, cause: unknown): ThemisError {
-  return new ThemisError('THEMIS_TASK_FAILED', message, new Error(messageOf(cause), { cause }));
+  return new ThemisError('THEMIS_TASK_FAILED', message, { cause });
 }
 
 export function notStarted(name: string, cause: unknown): ThemisError {
@@ -12,7 +12,6 @@ export function notStarted(name: string, cause: unknown): ThemisError {
     whyNoThreads() ??
     "Check that the package's files are readable, and the limits of processes (ulimit -u), " +
       'open files (ulimit -n) and memory; then try again.';
-  // Node appends the stack of requires to the message of a missing module.
-  const [why] = messageOf(cause).split('\n');
-  return threadFailure(`The ${name} thread could not start (${why}). ${advice}`, cause);
+  const message = `The ${name} thread could not start (${messageOf(cause)}). ${advice}`;
+  return threadFailure(message, cause);
 }

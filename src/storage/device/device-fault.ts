@@ -5,7 +5,7 @@
  *   read-only   writes are refused; reads work
  *   vanished    the folder or its file system is gone, or another engine has it; it may come back
  *   broken      the disk reported an error; no retry, since pages are lost after a failed sync
- *   transient   not caused by the device: too many open files, a thread that exited or did not start
+ *   transient   not caused by the device: too many open files, a thread that failed
  */
 import { codeOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 
