@@ -16,6 +16,7 @@ import {
   type Backend,
   IdleCleanup,
   type LogReport,
+  StateFlush,
   StoreRest,
   WatchHistory,
 } from '../../store/core/index.js';
@@ -41,6 +42,7 @@ export class NodeRest {
   readonly #rest: StoreRest;
   #driver: NodeDriver | null = null;
   #cleanup: IdleCleanup | null = null;
+  #flush: StateFlush | null = null;
   #checks: TimerHandle | null = null;
   /** The log's appended bytes at the last rest. */
   #restedBytes = Number.NEGATIVE_INFINITY;
@@ -65,8 +67,9 @@ export class NodeRest {
 
   /** Call it before the node logs its first record. */
   start(driver: NodeDriver): void {
-    const { backend, log } = this.#deps;
+    const { backend, directory, log } = this.#deps;
     this.#driver = driver;
+    this.#flush = new StateFlush({ backend, directory, log, shards: () => this.#replicas });
     this.#cleanup = new IdleCleanup({ backend, log, rest: this.#rest });
     if (this.history.isKept) return;
     this.#fitHistory();
@@ -75,6 +78,7 @@ export class NodeRest {
 
   close(): void {
     this.#cleanup?.close();
+    this.#flush?.close();
     this.#checks?.cancel();
   }
 

@@ -137,8 +137,12 @@ export const replacedBytesMin = 16 * MiB;
 /** Writes have paused when fewer bytes of records than `pausedBytesMax` come in this time. */
 export const pauseMs = 10_000;
 export const pausedBytesMax = 64 * KiB;
-/** A pause flushes the memtable of a state that has taken this much; the reserve covers less. */
-export const pauseFlushBytesMin = 256 * KiB;
+/** New writes are flushed once this long has passed without another; see state-flush.ts. */
+export const flushCheckMs = 2_000;
+/** Least time between two such flushes. Each adds a table, which compactions must merge. */
+export const flushIntervalMsMin = 10_000;
+/** Writes that never pause are flushed after this long. */
+export const flushDelayMsMax = 30_000;
 /** Tables of a linked snapshot that share one file of parity. */
 export const groupTablesMax = 16;
 /** Delay of the first step of the audit after an open. A short-lived process takes none. */

@@ -363,6 +363,11 @@ export class StreamIndexes {
     this.#segment = new Map(segment);
   }
 
+  /** The index of the record that was noted last. */
+  get lastIndex(): number {
+    return this.#index;
+  }
+
   /** A record is about to be written. Throws THEMIS_ASSERTION unless its index is the next. */
   note(stream: number, index: number): void {
     if (stream !== this.#stream) {

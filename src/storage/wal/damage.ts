@@ -66,6 +66,10 @@ export class DamageLedger {
     return this.#range.blindSeen < this.#blind.length;
   }
 
+  get last(): Damage | undefined {
+    return this.#damages.at(-1);
+  }
+
   /** Registers a record with a valid header, whether or not its payload is intact. */
   see(stream: number, index: number): void {
     if (stream !== this.#stream) this.#switchTo(stream, index);
@@ -74,6 +78,13 @@ export class DamageLedger {
     // The chain is intact, so the writer skipped indexes on purpose (restartStream).
     else if (index !== range.lastIndex + 1) range.firstIndex = index;
     range.lastIndex = index;
+  }
+
+  /** The damage since the stream's last record hides those up to `index`, and no more. */
+  bound(stream: number, index: number): void {
+    this.see(stream, index + 1);
+    this.#range.firstIndex = Math.min(this.#range.firstIndex, index);
+    this.#range.lastIndex = index;
   }
 
   /** Registers records that the scan skips. Must precede all other calls. */

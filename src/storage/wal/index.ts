@@ -58,12 +58,13 @@ export {
 } from './snapshot-folder.js';
 export { openSnapshot, type SnapshotEntry, verifySnapshot } from './snapshot-reader.js';
 export { SnapshotWriter } from './snapshot-writer.js';
-export { type SpaceLevel, spaceLevels } from './space-plan.js';
+export { type SpaceLevel, shortestSegmentBytes, spaceLevels } from './space-plan.js';
 export { StateHash } from './state-hash.js';
 export {
   raiseInSuperblock,
   readSuperblock,
   type Superblock,
+  storeLogEnd,
   superblockPath,
   superblockVersions,
   writeSuperblock,

@@ -13,6 +13,7 @@ const requests = [
   'trimHistory',
   'makeRoom',
   'raiseInSuperblock',
+  'recordEnd',
   'rest',
   'restartStream',
   'sealSegment',

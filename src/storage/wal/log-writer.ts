@@ -37,8 +37,8 @@ export interface LogWriterDeps extends SegmentStoreDeps {
   readonly reached?: (position: number) => void;
   /** Receives the newest of the segments that are about to be retired. */
   readonly retires?: (sequence: number) => void;
-  /** Receives the synced end of the last record at `close`, if any was written. */
-  readonly ended?: (position: number) => void;
+  /** Receives the synced end of the last record, and its index; see `recordEnd`. */
+  readonly ended?: (position: number, index: number) => void;
 }
 
 export interface LogWriterStatus {
@@ -86,7 +86,9 @@ export class LogWriter {
   #number: number;
   #syncedPosition: number;
   #marked = true;
+  /** The end and the index of the last record that was written. */
   #recordsEnd = 0;
+  #lastIndex = 0;
   /** Sealed bytes in the staging memory that are not completely written yet. */
   #unwrittenBytes = 0;
   /** The next segment may already have its name, so the current one accepts no more batches. */
@@ -187,7 +189,7 @@ export class LogWriter {
       throw this.#failed(error);
     }
     this.#marked = false;
-    this.#recordsEnd = this.position;
+    this.#wroteRecords();
     return this.#sealer.records;
   }
 
@@ -214,14 +216,14 @@ export class LogWriter {
     this.#number = number;
     this.#syncedPosition = syncedPosition;
     this.#offset = offset;
-    this.#recordsEnd = this.position;
     for (let left = records - 1; left >= 0; left--) this.#streams.note(stream, index - left);
+    this.#wroteRecords();
   }
 
   /** Repeats a `commit` that failed transiently. */
   retry(): number {
     this.#attempt(() => this.#settle());
-    this.#recordsEnd = this.position;
+    this.#wroteRecords();
     return this.#sealer.records;
   }
 
@@ -255,6 +257,12 @@ export class LogWriter {
   /** Makes everything written durable; has work to do in `buffered` mode only. */
   sync(): void {
     this.#attempt(() => this.#syncFile());
+  }
+
+  /** Syncs, and passes the last record to `ended`: a log that ends earlier has lost its end. */
+  recordEnd(): void {
+    this.sync();
+    if (this.#recordsEnd > 0) this.#deps.ended?.(this.#recordsEnd, this.#lastIndex);
   }
 
   /**
@@ -407,7 +415,7 @@ export class LogWriter {
       if (this.#state.kind === 'open') {
         this.sync();
         this.#ifPossible(() => this.mark());
-        if (this.#recordsEnd > 0) this.#deps.ended?.(this.#recordsEnd);
+        this.recordEnd();
         afterLastWrite?.();
         this.#ifPossible(() => this.#attempt(() => this.#store.discardSpares(), 'prepare'));
         this.#ifPossible(() => this.#attempt(() => this.#store.keepBallast(), 'prepare'));
@@ -425,6 +433,11 @@ export class LogWriter {
     assert(this.#unwrittenBytes === 0 || !this.#isRotating, 'a failed batch keeps its segment');
     this.#sealed.checkInvariants(this.#sequence);
     if (!this.#isRotating) this.#store.checkInvariants(this.#sequence);
+  }
+
+  #wroteRecords(): void {
+    this.#recordsEnd = this.position;
+    this.#lastIndex = this.#streams.lastIndex;
   }
 
   #closeFiles(): void {

@@ -357,6 +357,11 @@ export class Log {
     return this.#request('sync');
   }
 
+  /** Like `sync`, and stores the end of the log in the superblock. */
+  recordEnd(): Promise<void> {
+    return this.#request('recordEnd');
+  }
+
   /** Lets the stream continue at any index, after a gap that the caller accounts for. */
   restart(stream: number): Promise<void> {
     return this.#request('restartStream', stream);

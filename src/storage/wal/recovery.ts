@@ -54,6 +54,8 @@ export interface RecoverLogDeps extends SegmentStoreDeps, FindSegmentsDeps {
   readonly adviceWithoutFiles?: string;
   /** From the superblock: a log that ends before this position lost its end. Default 0. */
   readonly reachedPosition?: number;
+  /** For a log of one stream: its last record before `position`. */
+  readonly known?: (AppliedRecord & { readonly position: number }) | undefined;
   /** The scan may begin at the segment of this record. Default: it reads the whole log. */
   readonly applied?: AppliedRecord | undefined;
   /** Every intact record of the scan in order, marks excepted; valid during the call. */
@@ -253,7 +255,7 @@ function repairAll(
     const files = gapsIn(segments, store, deps).filter(({ first }) => first > segment.sequence);
     const what = files.length === 0 ? endMissing : `${endMissing} (${missingText(files)})`;
     scan.ledger.add(lostPart(segment.path, offset, what));
-  }
+  } else if (stop.end.kind !== 'cut') boundHiddenEnd(scan, store, deps);
   const damages = scan.ledger.finish();
   const streams = scan.ledger.streams();
   const lasts = [...streams].map(([stream, range]) => [stream, range.lastIndex] as const);
@@ -282,6 +284,17 @@ function repairAll(
     records: scan.records,
     bytes: scan.bytes,
   };
+}
+
+/** No later record shows how many a damaged last batch had, but the superblock may. */
+function boundHiddenEnd({ ledger }: RecoveryScan, store: SegmentStore, { known }: RecoverLogDeps) {
+  const { last } = ledger;
+  if (known === undefined || last === undefined || !ledger.isEndHidden) return;
+  const sequence = segmentSequence(last.file.slice(last.file.lastIndexOf('/') + 1));
+  if (sequence === null) return;
+  const isBefore = sequence * store.segmentBytes + last.offset + last.bytes <= known.position;
+  const isHidden = known.index > (ledger.streams().get(known.stream)?.lastIndex ?? 0);
+  if (isBefore && isHidden) ledger.bound(known.stream, known.index);
 }
 
 /** Writes a new header to a segment that lost its header and was emptied. */

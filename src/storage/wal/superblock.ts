@@ -15,7 +15,10 @@
  *       88     8  logPosition      the log reached at least this position; 0: not known
  *       96     8  firstSequence    the log needs its segments from this one on; 0: not known
  *      104     1  unwatched        1: no reader has a position in the log, which keeps no history
- *      105   403  zero
+ *      105     7  zero
+ *      112     8  knownPosition    a position in a plain store's log, and
+ *      120     8  knownIndex       the last record before it; 0: not known
+ *      128   380  zero
  *      508     4  CRC32C of bytes [0, 508)
  *      512  3584  zero
  *
@@ -88,6 +91,12 @@ export interface Superblock extends Identity {
    * counts as watched after a release without this field has opened it.
    */
   readonly watched: number;
+  /**
+   * `knownIndex` is the last record before this position, so damage before it hides no later one.
+   * A release without these fields writes zeros.
+   */
+  readonly knownPosition: number;
+  readonly knownIndex: number;
 }
 
 export type RaisedField = 'version' | 'ballotCeiling' | 'logPosition' | 'firstSequence' | 'watched';
@@ -172,14 +181,42 @@ export function raiseInSuperblock(
   value: number,
   owner?: Identity,
 ): number {
+  const raise = (before: Superblock) => (value > before[field] ? { [field]: value } : null);
+  return update(fs, directory, kernel, owner, raise)[field];
+}
+
+/** Stores that the log is durable up to `position`, where record `index` ends. Throws likewise. */
+export function storeLogEnd(
+  fs: FileSystem,
+  directory: string,
+  kernel: Kernel,
+  { position, index }: { readonly position: number; readonly index: number },
+  owner: Identity,
+): void {
+  update(fs, directory, kernel, owner, (before) => {
+    if (position === before.knownPosition) return null;
+    const logPosition = Math.max(before.logPosition, position);
+    return { logPosition, knownPosition: position, knownIndex: index };
+  });
+}
+
+/** Writes the fields that `change` returns, if any; returns the durable superblock. */
+function update(
+  fs: FileSystem,
+  directory: string,
+  kernel: Kernel,
+  owner: Identity | undefined,
+  change: (before: Superblock) => Partial<Superblock> | null,
+): Superblock {
   const path = superblockPath(directory);
   const read = readSuperblock(fs, path, kernel, owner);
   if (read.kind === 'absent') throw corrupt(path, 'it is gone');
   const { superblock } = read;
-  if (value <= superblock[field]) return superblock[field];
-  const sequence = superblock.sequence + 1;
-  writeSuperblock(fs, path, kernel, { ...superblock, sequence, [field]: value });
-  return value;
+  const changed = change(superblock);
+  if (changed === null) return superblock;
+  const next = { ...superblock, ...changed, sequence: superblock.sequence + 1 };
+  writeSuperblock(fs, path, kernel, next);
+  return next;
 }
 
 /** The block of one copy. */
@@ -196,6 +233,8 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
   writeU64(view, 88, superblock.logPosition);
   writeU64(view, 96, superblock.firstSequence);
   view.setUint8(104, 1 - superblock.watched);
+  writeU64(view, 112, superblock.knownPosition);
+  writeU64(view, 120, superblock.knownIndex);
   const sector = block.subarray(0, limits.sectorBytes);
   sealBlock(kernel, sector, { magic, version: superblock.version });
   return block;
@@ -223,6 +262,8 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
     logPosition: readU64(view, 88),
     firstSequence: readU64(view, 96),
     watched: view.getUint8(104) === 1 ? 0 : 1,
+    knownPosition: readU64(view, 112),
+    knownIndex: readU64(view, 120),
   };
   return { kind: 'valid', superblock };
 }

@@ -132,4 +132,5 @@ export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upk
 export { DiskWatch } from './upkeep/disk-watch.js';
 export { IdleCleanup } from './upkeep/idle-cleanup.js';
 export { StateAudit } from './upkeep/state-audit.js';
+export { StateFlush } from './upkeep/state-flush.js';
 export { StoreRest } from './upkeep/store-rest.js';

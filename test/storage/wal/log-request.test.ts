@@ -29,6 +29,8 @@ test('a promise ceiling is durable before it is answered, and its failure ends t
     ballotCeiling: 100,
     logPosition: 0,
     firstSequence: 0,
+    knownPosition: 0,
+    knownIndex: 0,
     watched: 0,
   };
   writeSuperblock(fs, `${dir}/superblock`, kernel, before);

@@ -45,6 +45,8 @@ function superblockOf(sequence: number, change: Partial<Superblock> = {}): Super
     ballotCeiling: 2 ** 51 + sequence,
     logPosition: 2 ** 50 + sequence,
     firstSequence: 2 ** 49 + sequence,
+    knownPosition: 2 ** 48 + sequence,
+    knownIndex: 2 ** 47 + sequence,
     watched: sequence % 2,
     ...change,
   };

@@ -8,18 +8,27 @@ import { findState } from '../folder/state-copy.js';
 export function isLightFolder(files: FileSystem, directory: string): boolean {
   // A store that could never start a thread, or sync, is refused by its open.
   if (whyNoThreads() !== null || process.permission !== undefined) return false;
-  const stateBytes = () => bytesOf(files, findState(files, directory), /^MANIFEST|\.log$/);
+  const stateBytes = () => sumOf(sizesOf(files, findState(files, directory), /^MANIFEST|\.log$/));
   const bytes = unlessRefused(() => logBytesOf(files, directory) + stateBytes());
   return bytes !== null && bytes <= limits.lightOpenBytesMax;
 }
 
 /** Bytes of the segments in a data folder. */
 export function logBytesOf(files: FileSystem, directory: string): number {
-  return bytesOf(files, logDirectory(directory), /\.wal$/);
+  return sumOf(segmentSizesOf(files, directory));
 }
 
-function bytesOf(files: FileSystem, folder: string, pattern: RegExp): number {
-  if (files.stat(folder) === null) return 0;
+/** Oldest first. */
+export function segmentSizesOf(files: FileSystem, directory: string): number[] {
+  return sizesOf(files, logDirectory(directory), /\.wal$/);
+}
+
+function sizesOf(files: FileSystem, folder: string, pattern: RegExp): number[] {
+  if (files.stat(folder) === null) return [];
   const names = files.list(folder).filter((name) => pattern.test(name));
-  return names.reduce((sum, name) => sum + (files.stat(`${folder}/${name}`)?.bytes ?? 0), 0);
+  return names.sort().map((name) => files.stat(`${folder}/${name}`)?.bytes ?? 0);
+}
+
+function sumOf(sizes: readonly number[]): number {
+  return sizes.reduce((sum, bytes) => sum + bytes, 0);
 }

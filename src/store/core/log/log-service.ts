@@ -29,6 +29,7 @@ import {
   type Superblock,
   type SyncMode,
   segmentBytesOf,
+  storeLogEnd,
   superblockPath,
   superblockVersions,
   type TailLoan,
@@ -211,7 +212,7 @@ const adviceWithoutFiles = {
 } as const;
 
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
-  const { fileSystem, kernel } = deps;
+  const { kernel } = deps;
   const what = `The superblock of ${start.directory}`;
   const { superblock: before, isLost } = coded(what, () => superblockOf(start, deps));
   // The records of a node go to its journals, and those of a plain store to a backlog.
@@ -221,23 +222,14 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   let replayFrom: LogReport['replayFrom'] = null;
   let grownBytes = 0;
   let lastBatchPosition = 0;
-  // Shared by recovery and by the writer that continues the log.
   const options = {
-    fileSystem,
-    kernel,
-    directory: start.directory,
-    identity: { ...start.identity, incarnation: before.incarnation },
-    syncMode: start.syncMode,
-    segmentBytes,
-    staging: deps.staging,
-    ...spaceKeeping(start, segmentBytes, isWatched(start, before)),
-    stateBytes: () => stateBytesOf(start, deps),
-    ...positionKeeping(start, deps),
+    ...segmentOptions(start, deps, before, segmentBytes),
     acceptLoss: start.acceptLoss,
     isExamined: start.isExamined === true,
     ...cut,
     adviceWithoutFiles: adviceWithoutFiles[start.journals === undefined ? 'store' : 'node'],
     reachedPosition: before.logPosition,
+    known: knownRecordOf(start, before),
     firstSequence: before.firstSequence,
     isOfNode: start.journals !== undefined,
     applied: appliedRecordOf(start),
@@ -284,6 +276,22 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const isEndKnown = backlog !== null && lastBatchPosition < before.logPosition;
   const needsMark = !mayBeRefused && !isEndKnown;
   return { before, options, recovered, reportOf, replayFrom, needsMark };
+}
+
+/** Shared by recovery and by the writer that continues the log. */
+function segmentOptions(start: LogStart, deps: LogFiles, before: Superblock, segmentBytes: number) {
+  return {
+    fileSystem: deps.fileSystem,
+    kernel: deps.kernel,
+    directory: start.directory,
+    identity: { ...start.identity, incarnation: before.incarnation },
+    syncMode: start.syncMode,
+    segmentBytes,
+    staging: deps.staging,
+    ...spaceKeeping(start, segmentBytes, isWatched(start, before)),
+    stateBytes: () => stateBytesOf(start, deps),
+    ...positionKeeping(start, deps),
+  };
 }
 
 function reportRepairs(
@@ -337,6 +345,12 @@ function stateBytesOf({ statePath: folder }: LogStart, { fileSystem }: LogFiles)
 /** Where recovery may begin. Undefined for a node, which replays its journals from the start. */
 function appliedRecordOf({ journals, appliedIndex }: LogStart) {
   return journals === undefined ? { stream: commandStream, index: appliedIndex } : undefined;
+}
+
+/** Undefined for a node, whose batches mix streams. */
+function knownRecordOf({ journals }: LogStart, { knownPosition, knownIndex }: Superblock) {
+  if (journals !== undefined) return undefined;
+  return { stream: commandStream, index: knownIndex, position: knownPosition };
 }
 
 /** Assumes that the records of a segment are equally long. */
@@ -393,7 +407,9 @@ function positionKeeping({ directory, identity }: LogStart, { fileSystem, kernel
     raiseInSuperblock(fileSystem, directory, kernel, 'logPosition', position, identity);
   };
   // A failure is ignored: the records are durable, and the folder then looks as after a crash.
-  const ended = (position: number) => void outcomeOf(() => reached(position));
+  const ended = (position: number, index: number) => {
+    void outcomeOf(() => storeLogEnd(fileSystem, directory, kernel, { position, index }, identity));
+  };
   const retires = (sequence: number) => {
     raiseInSuperblock(fileSystem, directory, kernel, 'firstSequence', sequence + 1, identity);
   };
@@ -414,7 +430,7 @@ function beginRun(
     if (!isDamaged && needsMark) writer.forceMark();
     const isKept = log.tail.isEndHidden === true || (isDamaged && refusesLoss(start));
     const what = `The superblock of ${start.directory}`;
-    return coded(what, () => raiseBallot(start, deps, isKept ? null : writer));
+    return coded(what, () => raiseBallot(start, deps, isKept ? null : writer, log));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.
     void outcomeOf(() => writer.close());
@@ -470,7 +486,7 @@ function superblockOf(start: LogStart, deps: LogFiles) {
  * Every run writes under a new ballot, which is durable before its first record. The superblock
  * also stores the log's position; null keeps the stored one, for a log that may be refused.
  */
-function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
+function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null, found: RecoveredLog) {
   const { fileSystem, kernel } = deps;
   const { superblock: before } = superblockOf(start, deps);
   const next = {
@@ -484,9 +500,15 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
     // After an accepted loss, the log may restart at a lower sequence.
     firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
     watched: isWatched(start, before) ? 1 : 0,
+    ...(log !== null && { knownPosition: log.position, knownIndex: soundEndOf(found) }),
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
   return promisesOf(next);
+}
+
+/** The last index of the command stream; 0 if damage leaves it in doubt. */
+function soundEndOf({ damages, streams }: RecoveredLog): number {
+  return damages.length > 0 ? 0 : (streams.get(commandStream)?.lastIndex ?? 0);
 }
 
 type Promises = ReturnType<typeof promisesOf>;
@@ -509,5 +531,7 @@ function firstSuperblock(identity: Identity): Omit<Superblock, 'watched'> {
     ballotCeiling: 0,
     logPosition: 0,
     firstSequence: 1,
+    knownPosition: 0,
+    knownIndex: 0,
   };
 }

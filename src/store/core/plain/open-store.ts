@@ -77,6 +77,7 @@ import { DiskWatch } from '../upkeep/disk-watch.js';
 import { FileConditions } from '../upkeep/file-conditions.js';
 import { IdleCleanup } from '../upkeep/idle-cleanup.js';
 import { StateAudit } from '../upkeep/state-audit.js';
+import { StateFlush } from '../upkeep/state-flush.js';
 import { StateRenewal } from '../upkeep/state-renewal.js';
 import { StateRepair } from '../upkeep/state-repair.js';
 import { openPlainCache } from './plain-cache.js';
@@ -510,12 +511,30 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   // The log measures free space only after a write, but health() must report a full disk at once.
   if (isShortOfSpace(backend.fileSystem, options.location, 2)) await wal.makeRoom();
   store.expiries.start();
+  startUpkeep(opening, served, store, checkpoint);
+  return store;
+}
+
+/** The periodic work of a writable store. */
+function startUpkeep(
+  { backend, options, undo }: StoreOpening,
+  { log, state }: ServedFolder,
+  store: PlainStore,
+  checkpoint: Checkpoint,
+): void {
   const polls = backend.timers.every(limits.healthPollMs, () => store.poll());
   undo.add(async () => polls.cancel());
   checkpoint.followCompactions();
-  const cleanup = new IdleCleanup({ backend, log: wal, rest: store.rest });
+  const cleanup = new IdleCleanup({ backend, log, rest: store.rest });
   undo.add(async () => cleanup.close());
-  return store;
+  const flush = new StateFlush({
+    backend,
+    directory: options.location,
+    log,
+    shards: () => [{ state, checkpoint }],
+    isBuffered: options.durability === 'buffered',
+  });
+  undo.add(async () => flush.close());
 }
 
 /** Any open may be that of a copy, so its writes form a new run: see docs/internals/RUNS.md. */

@@ -512,6 +512,7 @@ export class PlainStore extends Store implements PublicStore {
       log,
       directory: options.location,
       shards: () => [{ state, checkpoint, space: this.space }],
+      maySeal: () => !options.readOnly,
       replaceLog: (cleanUp) => replacePlainLog(checkpoint, () => this.mark(), cleanUp),
     });
   }

@@ -30,7 +30,7 @@ const lastKey = Uint8Array.of(0xff, 0xff);
 
 export class ShardSpace implements StoreSpace {
   readonly #deps: ShardSpaceDeps;
-  /** Bytes of log at the last flush by `cleanUp`. The replay of an open counts as many. */
+  /** Bytes of log at the last flush by `cleanUp`; less than any while an open replays. */
   #flushedBytes: number;
 
   constructor(deps: ShardSpaceDeps) {
@@ -110,7 +110,7 @@ export class ShardSpace implements StoreSpace {
     if (!isApplied) return Number.POSITIVE_INFINITY;
     await checkpoint.alone(async () => {
       const { logBytes } = checkpoint;
-      if (logBytes - this.#flushedBytes >= limits.pauseFlushBytesMin) {
+      if (logBytes > this.#flushedBytes) {
         // No table contains the empty key, so its compaction only flushes.
         await (state.store.tables?.flush() ?? state.store.compact(firstKey, firstKey));
         this.#flushedBytes = logBytes;

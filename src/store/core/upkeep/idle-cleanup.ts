@@ -2,7 +2,7 @@
  * Frees the disk space that only a store under writes needs, in a plain store and in a node alike.
  * When writes pause, a cleanup
  *
- *   1  flushes the memtables, so that tables have every write;
+ *   1  flushes the memtables, so that the reserve need not cover them;
  *   2  joins the short tables that sorted input has left;
  *   3  renews each linked snapshot that keeps replaced tables, or much log;
  *   4  lets the log compress its history, and shrink its spares, ballast and reserve.

@@ -13,9 +13,14 @@
 import { harmless, MiB } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
-import { isShortOfSpace, type Log, spaceLevels } from '../../../storage/wal/index.js';
+import {
+  isShortOfSpace,
+  type Log,
+  shortestSegmentBytes,
+  spaceLevels,
+} from '../../../storage/wal/index.js';
 import type { Backend, OpenState } from '../backend/backend.js';
-import { logBytesOf } from '../backend/light-folder.js';
+import { logBytesOf, segmentSizesOf } from '../backend/light-folder.js';
 import type { WatchHistory } from '../log/watch-history.js';
 import type { Checkpoint } from './checkpoint.js';
 
@@ -48,6 +53,9 @@ const longLogBytesMin = 2 * MiB;
 /** Two new copies of a state must free much more than they write. */
 const logPerCopiedByte = 4;
 
+/** After so many closes have missed their deadline, the next try waits for another segment. */
+const missedClosesMax = 4;
+
 export class StoreRest {
   readonly #deps: StoreRestDeps;
   /** The cleanup that runs or ran last; never rejects. */
@@ -74,8 +82,7 @@ export class StoreRest {
 
   /** Never rejects. The rest of the close aborts a step that is still running. */
   async beforeClose(): Promise<void> {
-    const { backend, log, shards } = this.#deps;
-    if (log.appendedBytes === 0) return;
+    const { backend, shards } = this.#deps;
     const rested = this.#restForClose().catch(harmless('the folder only stays larger'));
     await within(backend.timers, limits.closeRestMs, rested).finally(backend.keepAlive());
     this.#isLate = true;
@@ -83,10 +90,8 @@ export class StoreRest {
   }
 
   async #restForClose(): Promise<void> {
-    const { log, firstSequence, history, shards } = this.#deps;
-    // A store that misses the deadline must not try again after each of a few writes.
-    const isBrief = log.appendedBytes < MiB && (await log.status()).sequence === firstSequence;
-    if (isBrief || !this.#hasRoom) return;
+    const { log, history, shards } = this.#deps;
+    if (!(await this.#isCloseDue()) || !this.#hasRoom) return;
     history.release();
     for (const { checkpoint } of shards()) checkpoint.hurry();
     if (this.#isLate) return;
@@ -97,6 +102,17 @@ export class StoreRest {
       return sumOf(await Promise.all(shards().map(({ space }) => space.cleanUp(() => false))));
     });
     if (!this.#isLate) await log.rest(stateBytes);
+  }
+
+  /** After a run that wrote much, and after any run that finds a long log, as a kill leaves it. */
+  async #isCloseDue(): Promise<boolean> {
+    const { backend, directory, log, firstSequence } = this.#deps;
+    if (log.appendedBytes >= MiB) return true;
+    if (log.appendedBytes > 0 && (await log.status()).sequence !== firstSequence) return true;
+    if (!(await this.#shouldSeal())) return false;
+    // Each close that missed its deadline has left a short segment.
+    const last = segmentSizesOf(backend.fileSystem, directory).slice(-missedClosesMax);
+    return last.some((bytes) => bytes > shortestSegmentBytes);
   }
 
   #afterLast(cleanUp: () => Promise<number>): Promise<number> {
