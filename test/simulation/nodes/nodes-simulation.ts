@@ -257,7 +257,9 @@ export class NodesSimulation {
 
   /** The final reads must agree with the history. */
   async #checkEnd(): Promise<void> {
-    for (const { store } of this.#clients) {
+    for (const { store, timeoutMs } of this.#clients) {
+      // Its deadline may pass before it has found a leader that has moved.
+      if (timeoutMs !== undefined) continue;
       if (store === null) throw new Error('liveness: a client is not connected');
       const found = await scanned(store);
       checkTwins(found, 'the end');
