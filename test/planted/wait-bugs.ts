@@ -37,6 +37,14 @@ export const waitBugs: readonly PlantedBug[] = [
     expects: 'no command is left behind a block that fills',
   },
   {
+    name: 'waits: the last applied position is missed when it follows its index',
+    file: 'src/store/core/apply/state-client.js',
+    find: 'return this.#appliedPosition === this.#control.committedPosition;',
+    replace: 'return true;',
+    test: 'test/store/core/apply/state-client.test.js',
+    expects: 'a position that arrives after its index',
+  },
+  {
     name: 'waits: a closed state accepts waits',
     file: 'src/store/core/apply/state-client.js',
     find: 'this.#hasLoopEnded = true;',

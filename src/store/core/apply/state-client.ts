@@ -317,7 +317,7 @@ export class StateClient {
 
   #watch(): void {
     if (this.#watching) return;
-    if (this.#appliedIndex >= this.#committedIndex && this.#syncs.size === 0) return;
+    if (this.#hasSeenAll() && this.#syncs.size === 0) return;
     this.#watching = true;
     const seen = this.#control.signal;
     if (this.#hasProgress()) {
@@ -326,6 +326,12 @@ export class StateClient {
     }
     if (!this.isStalled && !this.#isClosed) this.#endWait = this.#lane?.begin(true);
     this.#driver.watch(seen, () => this.#changed());
+  }
+
+  /** The loop publishes the position after the index, and a writer may wait for that room. */
+  #hasSeenAll(): boolean {
+    if (this.#appliedIndex < this.#committedIndex) return false;
+    return this.#appliedPosition === this.#control.committedPosition;
   }
 
   #hasProgress(): boolean {

@@ -263,6 +263,17 @@ test('closing stops the loop and rejects who still waits', async () => {
   assert.is(await waiting, 'THEMIS_CLOSED');
 });
 
+test('a position that arrives after its index frees the ring without a later commit', () => {
+  const { client, control, driver, heard } = world();
+  client.commit(40, 12);
+  for (const position of [0, 40]) {
+    control.publishApplied(position, 12);
+    driver.tell();
+  }
+  assert.equal(heard, ['12 at 0', '12 at 40']);
+  assert.is(driver.watches, 2, 'the watch ends then');
+});
+
 test('a closed state refuses later waits', async () => {
   const { client } = world();
   await client.close();
