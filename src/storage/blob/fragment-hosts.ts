@@ -81,8 +81,8 @@ export interface FragmentHosts {
   /** True in a one-node cluster, where a readable value has all the redundancy possible. */
   readonly isAlone?: boolean;
   /**
-   * Changes when a node joins, leaves or may have lost fragments, and when values may need another code.
-   * Absent for devices.
+   * Changes when a node joins, leaves or may have lost fragments, and when values may need another
+   * code. Absent for devices.
    */
   readonly lossMarks?: string;
   /** Absent for nodes, whose states the cluster reports. */

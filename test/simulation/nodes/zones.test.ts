@@ -16,13 +16,19 @@ const keys = ['film0', 'film1', 'film2'];
 const filmOf = (key: string) => Buffer.alloc(MiB + 1, key);
 const asBytes = { valueEncoding: 'buffer' } as const;
 
-function inZones(zones: string, nodes: number, script: (cluster: DirectedCluster) => void) {
+function inZones(
+  zones: string,
+  nodes: number,
+  redundancy: '2+1' | '3+2' | undefined,
+  script: (cluster: DirectedCluster) => void,
+) {
   const layout = { zones, nodes, shards: 1, nodeLostMs: 5_000 };
+  const engine = { compression: false, redundancy };
   const written = (cluster: DirectedCluster): void => {
     for (const key of keys) cluster.wait(cluster.db.put(key, filmOf(key), asBytes));
     script(cluster);
   };
-  return DirectedCluster.with(1, written, { compression: false }, { layout, isObserved: true });
+  return DirectedCluster.with(1, written, engine, { layout, isObserved: true });
 }
 
 /** Passes time until the health of node 1 is as wanted. */
@@ -48,7 +54,7 @@ function assertSurvives(cluster: DirectedCluster, lost: readonly number[]): void
 }
 
 test('a zone with a majority is named after another zone is lost, until that returns', () =>
-  inZones('aabc', 4, (cluster) => {
+  inZones('aabc', 4, '2+1', (cluster) => {
     healthWhen(cluster, ({ verdict }) => verdict === 'healthy');
     const last = must(cluster.machines[3], 'the node of zone c');
     last.end('power');
@@ -65,9 +71,16 @@ test('a zone with a majority is named after another zone is lost, until that ret
     assertSurvives(cluster, [1, 2]);
   }));
 
-test('large values that the zones cannot spread keep a zone critical, until a node joins', () =>
+test('a default code that the zones cannot spread is replaced by copies', () =>
   // Six nodes in two zones write 3 + 2.
-  inZones('aaaaabcb', 6, (cluster) => {
+  inZones('aaaaabc', 6, undefined, (cluster) => {
+    cluster.addMachine();
+    healthWhen(cluster, (health) => health.verdict === 'healthy' && health.nodes.length === 7);
+    assertSurvives(cluster, [1, 2, 3, 4, 5]);
+  }));
+
+test('a chosen code that the zones cannot spread keeps a zone critical, until a node joins', () =>
+  inZones('aaaaabcb', 6, '3+2', (cluster) => {
     cluster.addMachine();
     const { criticalZones, verdict } = healthWhen(cluster, (health) => {
       return health.activities.length === 0 && health.criticalZones?.[0]?.groups.length === 0;
@@ -80,7 +93,7 @@ test('large values that the zones cannot spread keep a zone critical, until a no
   }));
 
 test('after a slow split, the new shard reports the values that it has taken', () =>
-  inZones('aab', 3, (cluster) => {
+  inZones('aab', 3, undefined, (cluster) => {
     const { entries } = ShardTerritory.prototype;
     const gate = new Deferred();
     ShardTerritory.prototype.entries = async function (...given) {
