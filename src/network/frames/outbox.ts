@@ -1,7 +1,8 @@
 /**
  * The output of one end of a connection. Messages of one tick share frames. Long answers are sent
  * in parts, round-robin, each part after the waiting short messages: so no answer delays the others
- * for long.
+ * for long. The other end holds the parts of an answer until its last one, so only a few answers
+ * are under way together, and the rest wait in their order.
  */
 
 import { assert, Deferred } from '../../runtime/base/index.js';
@@ -29,9 +30,13 @@ export function isLong(answer: Uint8Array): boolean {
   return answer.length > frameBytes;
 }
 
+function hasParts({ body }: LongAnswer): boolean {
+  return body.length > limits.messagePartBytes;
+}
+
 /**
  * Invariants: a frame has whole messages. Only long answers change places with other messages.
- * `#waitingBytes` is the sum of `#full` and of the unsent bytes in `#long`.
+ * `#waitingBytes` is the sum of `#full` and of the unsent bytes in `#long` and `#queued`.
  */
 export class FrameOutbox {
   /** Bytes that the port has taken. */
@@ -50,7 +55,9 @@ export class FrameOutbox {
   /** Where the last message begins if it is a `done` and ends the frame; -1 otherwise. */
   #doneAt = -1;
   #full: Uint8Array[] = [];
-  #long: LongAnswer[] = [];
+  /** Under way. Beside the longest, those of several parts have `interleavedBytesMax` at most. */
+  readonly #long: LongAnswer[] = [];
+  readonly #queued: LongAnswer[] = [];
   #waitingBytes = 0;
   #hasRoom = true;
   #isDeferred = false;
@@ -119,19 +126,21 @@ export class FrameOutbox {
       this.end();
       return;
     }
-    this.#long.push({ number, body, at: 0, sent: new Deferred() });
+    const long = { number, body, at: 0, sent: new Deferred() };
+    (hasParts(long) ? this.#queued : this.#long).push(long);
     this.#waitingBytes += body.length;
+    this.#beginQueued();
     this.flush();
   }
 
   /** Resolves when the long answers that wait now are sent or dropped. */
   async whenLongSent(): Promise<void> {
-    await Promise.all(this.#long.map(({ sent }) => sent.promise));
+    await Promise.all([...this.#long, ...this.#queued].map(({ sent }) => sent.promise));
   }
 
   /** Drops the long answers; for a connection that has ended. */
   dropLong(): void {
-    for (const { body, at, sent } of this.#long.splice(0)) {
+    for (const { body, at, sent } of [...this.#long.splice(0), ...this.#queued.splice(0)]) {
       this.#waitingBytes -= body.length - at;
       sent.resolve();
     }
@@ -200,6 +209,16 @@ export class FrameOutbox {
     this.#messageAt = 0;
   }
 
+  #beginQueued(): void {
+    for (let next = this.#queued[0]; next !== undefined; next = this.#queued[0]) {
+      const lengths = [...this.#long, next].filter(hasParts).map(({ body }) => body.length);
+      const bytes = lengths.reduce((sum, length) => sum + length);
+      if (bytes - Math.max(...lengths) > limits.interleavedBytesMax) return;
+      this.#long.push(next);
+      this.#queued.shift();
+    }
+  }
+
   #nextPart(): Uint8Array | null {
     const long = this.#long.shift();
     if (long === undefined) return null;
@@ -207,8 +226,10 @@ export class FrameOutbox {
     const part = body.subarray(at, at + limits.messagePartBytes);
     long.at += part.length;
     const isLast = long.at === body.length;
-    if (isLast) long.sent.resolve();
-    else this.#long.push(long);
+    if (isLast) {
+      long.sent.resolve();
+      this.#beginQueued();
+    } else this.#long.push(long);
     this.#waitingBytes += headBytes;
     return messageFrame(isLast ? kinds.answer : kinds.part, number, part);
   }

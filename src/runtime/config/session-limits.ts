@@ -8,6 +8,8 @@ export const frameBytesMax = 1 * MiB;
 export const messagePartBytes = 256 * KiB;
 /** Bytes of parts that may wait for the rest of their messages. */
 export const messageInPartsBytesMax = transactionBytesMax + 32 * MiB;
+/** Bytes of the answers whose parts a connection interleaves with those of its longest answer. */
+export const interleavedBytesMax = 16 * MiB;
 /** Watches of one client that wait at one shard. */
 export const watchesMax = 1 << 20;
 /** Calls of one connection that may wait for their answers. */
@@ -124,6 +126,12 @@ export const clientDescribeMs = 10_000;
 export const listedNodeMs = 250;
 /** Bytes of unread answers after which a caller's further calls are not served. */
 export const answersWaitingBytesMax = 16 * MiB;
+/** Reads of several keys that a connection runs at once, until their answers show their length. */
+export const readWindowSlots = 8;
+/** How long such a read keeps its slot without an answer, while others wait. */
+export const readSlotMs = 10;
+/** Interval at which a connection loses the slots that it does not use. */
+export const readWindowMs = 1_000;
 /** How long a store waits for a calling process that neither reads nor writes. */
 export const callerIdleMs = 60_000;
 /** How long that process waits for the store's owner to accept calls. */

@@ -23,7 +23,7 @@ interface Line {
 }
 
 /** Answers method 1 with nothing, 2 with its arguments, 3 never, 4 with an error, 5 with zeros. */
-function connected(): Line {
+function connected(partBytesMax: number = limits.messageInPartsBytesMax): Line {
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   const clock = new ManualClock();
   const timers = memoryTimers(clock);
@@ -49,7 +49,7 @@ function connected(): Line {
       return undefined;
     },
   });
-  const caller = new Caller(near, { timers, keepAlive: () => () => undefined });
+  const caller = new Caller(near, { timers, keepAlive: () => () => undefined, partBytesMax });
   const { listener } = near;
   near.listener = {
     ...listener,
@@ -98,6 +98,21 @@ test('messages of any length arrive whole, and short ones pass long answers', as
   await echo(caller, Buffer.alloc(1)).then(() => order.push('short'));
   await long;
   assert.equal(order, ['short', 'long']);
+  caller.close();
+});
+
+test('a burst of long answers arrives in the memory of a few, and a short one passes', async () => {
+  const answerBytes = limits.interleavedBytesMax / 4;
+  const { caller } = connected(answerBytes + limits.interleavedBytesMax);
+  const lengths = [...Array(12).fill(answerBytes), limits.messagePartBytes];
+  const arrived: number[] = [];
+  const answers = lengths.map((length) => {
+    caller.begin(5).varint(length);
+    return caller.read((body) => arrived.push(body?.left ?? 0));
+  });
+  await Promise.all(answers);
+  assert.is(arrived.length, lengths.length);
+  assert.ok(arrived.indexOf(limits.messagePartBytes) <= 1);
   caller.close();
 });
 

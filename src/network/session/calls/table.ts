@@ -91,6 +91,8 @@ export interface MethodTraits<Binds = ServiceMethod | null, Rule = ConfinementRu
   readonly load: 'read' | 'write' | null;
   /** Its answer has values, and it is safe to run twice: see session-answers.ts. */
   readonly readsValues: boolean;
+  /** For such a call with a list of keys: the arguments before that list. See read-window.ts. */
+  readonly beforeKeys: readonly Pick<Argument<unknown, never>, 'read'>[] | null;
   /** The call is this method at the shard that is its first argument, and needs no handler. */
   readonly binds: Binds;
 }
@@ -107,6 +109,7 @@ const defaults = {
   isDirect: false,
   load: null,
   readsValues: false,
+  beforeKeys: null,
 } as const;
 
 function row<
@@ -184,6 +187,7 @@ export const methods = {
   getMany: row(2, read.lookup, [shard, point, a.keyViews, keysOnly], c.values, {
     ...atPoint(1),
     ...readsValues,
+    beforeKeys: [shard, point],
   }),
   stat: row(3, read.inside, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueStat>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
@@ -286,6 +290,7 @@ export const methods = {
   }),
   readKeys: row(180, read.lookup, [shard, plain(c.valuesRequest), a.keyViews], c.valuesRead, {
     ...reads,
+    beforeKeys: [shard, c.valuesRequest],
     binds: 'shard.readKeys',
   }),
   /** Opens a range at all shards that a node leads. The load limit of the first one admits it. */
@@ -306,6 +311,7 @@ export const methods = {
   readCut: row(127, read.inside, [resource, keys, keysOnly], c.values, {
     ...usesPin,
     ...readsValues,
+    beforeKeys: [resource],
   }),
   cursorInCut: row(128, read.scan, [resource, resource, range], done, usesPin),
   cutPlaces: row(129, read.custom, [resource], answerOf(c.shardCuts), usesPin),
@@ -319,6 +325,7 @@ export const methods = {
   commitOutcome: row(130, both.custom, [a.newTransaction], t.commitOutcome),
   trackReads: row(120, read.inside, [shard, a.trackRequest], trackedRead, {
     ...reads,
+    beforeKeys: [shard],
     binds: 'commits.track',
   }),
   checkTracked: row(121, read.inside, [shard, a.reads], done, {

@@ -158,6 +158,15 @@ export class ServedNode {
     if (guard.client || admit === undefined) admission.limitAs(guard.client ?? client);
     let isClient = Boolean(guard.client);
     const handlers = this.#handlersOf(calls, guard, confined, () => isClient);
+    const begin: SessionAdmission['begin'] = (method, body, handler) => {
+      const meter = this.#deps.meter?.();
+      if (meter !== undefined) meter.client = client;
+      try {
+        return admission.begin(method, body, handler);
+      } finally {
+        if (meter !== undefined) meter.client = null;
+      }
+    };
     const answerer: Answerer = new Answerer(port, {
       timers: this.#deps.timers,
       greeting: nodeGreeting(identity()),
@@ -173,14 +182,8 @@ export class ServedNode {
         check.check(method, body);
         const row = must(methodOf(method), 'it has a row');
         if (isClient) checkClientCall(row, body);
-        const meter = this.#deps.meter?.();
-        if (meter !== undefined) meter.client = client;
-        try {
-          if (!isClient || !row.readsValues) return admission.begin(method, body, handler);
-          return answers.read(body, (own) => admission.begin(method, own, handler));
-        } finally {
-          if (meter !== undefined) meter.client = null;
-        }
+        if (!isClient || !row.readsValues) return begin(method, body, handler);
+        return answers.read(row, body, (own) => begin(method, own, handler));
       },
       isContended: () => share().pace() !== undefined,
       announce: (body) => (isLongWrite(body, check) && this.#deps.expectStalls?.()) || null,

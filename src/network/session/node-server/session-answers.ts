@@ -9,13 +9,14 @@ import { limits } from '../../../runtime/config/index.js';
 import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.js';
 import type { Answerer, Handler, PendingAnswer } from '../../frames/index.js';
 import type { ClientShare, ShareHolding } from '../../resilience/index.js';
-
-type AnswerBody = Uint8Array | undefined;
+import type { SessionMethod } from '../calls/table.js';
+import { type AnswerBody, ReadWindow } from './read-window.js';
 
 export class SessionAnswers {
   readonly #answerer: () => Answerer;
   readonly #share: () => ClientShare;
   readonly #timers: Timers;
+  readonly #window: ReadWindow;
   /** Runs while the port has no room. */
   #timer: TimerHandle | null = null;
   #unread: ShareHolding | null = null;
@@ -26,15 +27,20 @@ export class SessionAnswers {
     this.#answerer = answerer;
     this.#share = share;
     this.#timers = timers;
+    this.#window = new ReadWindow(timers, (answer) => answerer().whenSent(answer));
   }
 
   /** For a call that is safe to run twice. */
-  read({ bytes, at, left }: BodyReader, handler: Handler): PendingAnswer {
+  read({ beforeKeys }: SessionMethod, body: BodyReader, handler: Handler): PendingAnswer {
+    const { bytes, at, left } = body;
     const read = () => {
       if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The caller is gone.');
       return handler(bodyReader().reset(bytes, at, at + left)) as Promise<AnswerBody>;
     };
-    return this.#share().answers?.run({ read, bytesOf, made: this.#made }) ?? read();
+    const run = () => this.#share().answers?.run({ read, bytesOf, made: this.#made }) ?? read();
+    if (beforeKeys === null) return run();
+    for (const argument of beforeKeys) argument.read(body);
+    return body.varint() > 1 ? this.#window.run(run) : run();
   }
 
   /** For the page of a watch. A client that misses it reads the same commits by `changes`. */
