@@ -16,6 +16,7 @@ import { immediateBugs } from './immediate-bugs.js';
 import { incrementBugs } from './increment-bugs.js';
 import { invariantBugs } from './invariant-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
+import { memoryBugs } from './memory-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { moveBugs } from './move-bugs.js';
 import { nodeBugs } from './node-bugs.js';
@@ -59,6 +60,7 @@ export const testedBugs = [
   ...witnessBugs,
   ...commandBugs,
   ...shareBugs,
+  ...memoryBugs,
   ...historyBugs,
 ];
 

@@ -28,6 +28,7 @@ import { patterns, shortLived } from './patterns.js';
 import { ranges } from './ranges.js';
 import { reads } from './reads.js';
 import { recordWrites } from './record-writes.js';
+import { retention } from './retention.js';
 import { sagas } from './sagas.js';
 import { signals } from './signals.js';
 import { streams } from './streams.js';
@@ -87,6 +88,7 @@ export const topics = Object.entries({
   names,
   ranges,
   patterns,
+  retention,
   collections,
   'record writes': recordWrites,
   migrations,

@@ -1,6 +1,6 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { isThemisError } from '../../runtime/base/index.js';
+import { isThemisError, unpoolFields } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
@@ -81,9 +81,9 @@ export function openWatch<K, V>(
   },
 ): Watch<K, V> {
   checkSignal(options.signal);
-  const prefix = bytesOf(level.prefixKey(Buffer.alloc(0), 'buffer'));
+  const prefixBytes = bytesOf(level.prefixKey(Buffer.alloc(0), 'buffer')).length;
   const { boundCheck, ...bounds } = levelRange(level as AnyLevel, options);
-  const range = storedRange(level as AnyLevel, bounds);
+  const range = unpoolFields({ ...storedRange(level as AnyLevel, bounds) });
   const keys = level.keyEncoding(options.keyEncoding as 'utf8');
   const values = level.valueEncoding(options.valueEncoding as 'utf8');
   const decodePut = options[putDecoder] ?? ((stored) => ({ value: values.decode(stored) as V }));
@@ -103,7 +103,7 @@ export function openWatch<K, V>(
   const deferred = () => open().then((store) => store && streamOf(store));
   return new Watch<K, V>({
     stream: opened === null ? deferred() : streamOf(opened),
-    decodeKey: (key) => keys.decode(key.subarray(prefix.length)) as K,
+    decodeKey: (key) => keys.decode(key.subarray(prefixBytes)) as K,
     decodePut: hasValues ? decodePut : null,
     check: check && (() => check().catch(throwRefusal)),
     signal: options.signal,

@@ -48,9 +48,8 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
       const [{ watches }, keys] = [store(), rangeOf(request.range)];
       const logs = must(watches.logs, 'a node reads the logs itself');
       const follow = (lost: () => void) => leaders.follow(logs, keys, lost);
-      const reserve = (bytes: number) => call.reserve(bytes);
-      const open = (since: WatchSince) => watches.open(keys, { ...since, reserve });
-      return watchAnswers(open, request, timers, call.signal, follow);
+      const open = (since: WatchSince) => watches.open(keys, since);
+      return watchAnswers(open, request, timers, call, follow);
     },
     scan: async function* ({ range, limit, reverse }, call) {
       const { peer } = call;

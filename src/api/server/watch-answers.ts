@@ -1,7 +1,7 @@
 /** The messages of gRPC's `Watch`: commits, and progress marks while only other keys change. */
 
 import type { ShardingHandlers } from '../../network/rpc/index.js';
-import { bufferOf, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { bufferOf, Deferred, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { CommitStream, RawCommit, WatchSince } from '../../store/watch/index.js';
@@ -10,14 +10,22 @@ export async function* watchAnswers(
   open: (since: WatchSince) => CommitStream,
   { since, keysOnly }: { readonly since: string; readonly keysOnly?: boolean | undefined },
   timers: Timers,
-  signal: AbortSignal,
+  call: { readonly signal: AbortSignal; reserve(bytes: number): Promise<void> | null },
   followLeaders: (lost: () => void) => () => void,
 ): ReturnType<ShardingHandlers['watch']> {
+  // A call has one reservation, so a commit and a progress mark must not wait for it together.
+  let marking: Deferred | null = null;
+  let isReserving = false;
   const stream = open({
+    reserve: (bytes) => {
+      const room = marking?.promise ?? call.reserve(bytes);
+      isReserving = room !== null;
+      return room?.finally(() => (isReserving = false)) ?? null;
+    },
     position: since === '' ? undefined : since,
     largeBytesMax: keysOnly ? undefined : limits.valueBytesMax,
   });
-  signal.addEventListener('abort', () => stream.close());
+  call.signal.addEventListener('abort', () => stream.close());
   const woken = new Waiters();
   // The position is read in a timer, when no commit is between `next` and this loop. Otherwise a
   // progress mark could overtake that commit.
@@ -45,9 +53,12 @@ export async function* watchAnswers(
       next.then(settled, settled);
       while (!isSettled) {
         await woken.wait();
-        if (isSettled || quiet === undefined || quiet === position) continue;
+        if (isSettled || isReserving || quiet === undefined || quiet === position) continue;
         position = quiet;
+        marking = new Deferred();
         yield { position, version: 0, changes: [] };
+        marking.resolve();
+        marking = null;
       }
       const commit = await next;
       if (commit === null) break;

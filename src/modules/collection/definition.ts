@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Themis, Transaction } from '../../api/database/index.js';
 import { shown } from '../../api/level/index.js';
-import { bufferOf, invalid, must, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, invalid, must, ThemisError, unpooled } from '../../runtime/base/index.js';
 import type { QueryCondition } from '../../storage/state/index.js';
 import { checkName, optionsAmong } from '../common/index.js';
 import { isPath } from './field-paths.js';
@@ -195,7 +195,7 @@ export function definitionIn(
     const advice = 'for another key, copy the records into a collection of another name';
     throw definitionChanged(layout, `has the key ${stored}, not ${given}; ${advice}`);
   }
-  lastRead.set(layout, { key: layout.definitionKey, value: bytes, definition, id });
+  lastRead.set(layout, { key: layout.definitionKey, value: unpooled(bytes), definition, id });
   return definition;
 }
 

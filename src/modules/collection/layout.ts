@@ -30,6 +30,7 @@ import {
   messageOf,
   ThemisError,
   toTagged,
+  unpooled,
 } from '../../runtime/base/index.js';
 import { recordKeyOf, type StampedJoin, stampedRecord } from '../../storage/state/index.js';
 import { cborEncoding, PageDecoder, unusual } from '../common/index.js';
@@ -103,11 +104,11 @@ export class CollectionLayout {
 
   constructor(name: string, key: readonly string[], shape = new RecordShape()) {
     this.shape = shape;
-    this.groupKey = Buffer.from(`!$${name}$`);
+    this.groupKey = unpooled(`!$${name}$`);
     this.name = name;
     this.key = key;
-    this.definitionKey = Buffer.from(definitionsPrefix + name);
-    this.records = Buffer.from(`!$${name}!`);
+    this.definitionKey = unpooled(definitionsPrefix + name);
+    this.records = unpooled(`!$${name}!`);
     this.join = { prefix: this.records, pointerAt: stampBytes, stampAt: header.length };
   }
 
@@ -121,7 +122,7 @@ export class CollectionLayout {
   }
 
   entries(index: string): Buffer {
-    const prefix = this.#prefixes.get(index) ?? Buffer.from(`!$${this.name}$${index}!`);
+    const prefix = this.#prefixes.get(index) ?? unpooled(`!$${this.name}$${index}!`);
     this.#prefixes.set(index, prefix);
     return prefix;
   }

@@ -87,11 +87,36 @@ export function copyShared(target: Uint8Array, at: number, source: Uint8Array): 
   else Buffer.prototype.fill.call(target, source, at, at + source.length);
 }
 
-/** A copy of a part of some bytes. */
+/** A copy of a part of some bytes, from Node's pool. */
 export function copiedPart(bytes: Uint8Array, at: number, length: number): Buffer {
   const copy = Buffer.allocUnsafe(length);
   copyBytes(copy, 0, bytes, at, length);
   return copy;
+}
+
+/**
+ * The parts in sequence, in memory of their own: for bytes that outlive their call. A short Buffer
+ * from Node's pool retains a block of 64 KiB, and a view retains its frame or page.
+ */
+export function unpooled(parts: string | Uint8Array | readonly Uint8Array[]): Buffer {
+  if (typeof parts === 'string') return unpooled(Buffer.from(parts));
+  const all = isBytes(parts) ? [parts] : parts;
+  const copy = Buffer.allocUnsafeSlow(all.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const part of all) {
+    copy.set(part, at);
+    at += part.length;
+  }
+  return copy;
+}
+
+/** Replaces the bytes in an object's fields, at any depth, by `unpooled` copies. */
+export function unpoolFields<T extends object>(fields: T): T {
+  for (const [name, value] of Object.entries(fields)) {
+    if (isBytes(value)) Object.assign(fields, { [name]: unpooled(value) });
+    else if (typeof value === 'object' && value !== null) unpoolFields(value);
+  }
+  return fields;
 }
 
 const slabBytes = 8 * 1024;

@@ -11,6 +11,10 @@ export const nodeMemoryBytes = shareOfMemory(3 / 4, {
   least: runtimeBytes + buffersBytesMin,
   most: 512 * MiB,
 });
+/** The commits that the watches of a store, client or node have yet to take, all together. */
+export const watchBuffersBytesMax = shareOfMemory(1 / 32, { least: 8 * MiB, most: 64 * MiB });
+/** The commits that one watch has yet to take from one shard. One page may exceed it. */
+export const watchBufferBytesMax = 1 * MiB;
 /** A group's ring, or its cache, is never cut below this. */
 export const memoryShareBytesMin = 16 * KiB;
 /** V8's objects for one block of entries. */

@@ -21,8 +21,10 @@ import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transact
 import { assert, type KeyRange, must, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
 import type { Runs } from '../../storage/state/index.js';
+import type { RawChange } from './shared-changes.js';
 import type { SharedReader } from './shared-reader.js';
-import { type RawChange, type ShardCommit, Subscription } from './subscription.js';
+import { type ShardCommit, Subscription } from './subscription.js';
+import type { WatchMemory } from './watch-memory.js';
 import {
   type GivenPosition,
   hashesText,
@@ -51,6 +53,9 @@ export interface ChangeStreamOptions {
   /** The stream is refused, or ends, unless the commits of the range have one order. */
   readonly isOrdered: boolean;
   readonly logs: WatchedLogs;
+  readonly memory: WatchMemory;
+  /** Asked before each commit is taken, and again after a wait. Null if there is room for it. */
+  readonly reserve: ((commit: ShardCommit) => Promise<void> | null) | undefined;
   readonly isOpen: () => boolean;
   readonly readerOf: (shard: number) => SharedReader;
   /** Reads the runs of a shard, with its present version floor. */
@@ -152,6 +157,7 @@ export class ChangeStream {
       this.#advance();
       if (this.#numberedByMap !== this.#options.logs.mapVersion) this.#renumberSources();
       if (this.#versionFloor === null) this.#askVersionFloor();
+      if (this.#options.reserve !== undefined) this.#askRoom(this.#options.reserve);
       const state = this.#state;
       if (state.kind === 'failed') throw state.error;
       const commit = state.kind === 'asking' ? null : this.#take();
@@ -163,7 +169,7 @@ export class ChangeStream {
 
   close(): void {
     this.#isClosed = true;
-    for (const { reader, subscription } of this.#sources) reader?.remove(subscription);
+    for (const source of this.#sources) closeSource(source);
     this.#wake();
     this.#onStarted.wake();
   }
@@ -293,9 +299,10 @@ export class ChangeStream {
     }
     const kept = owners.flatMap((shard) => this.#sourceOf(shard) ?? []);
     for (const source of this.#sources) {
-      if (!kept.includes(source)) source.reader?.remove(source.subscription);
+      if (!kept.includes(source)) closeSource(source);
     }
     this.#sources = kept;
+    this.#rotation = Math.min(this.#rotation, kept.length - 1);
     this.#state = { kind: 'reading', mapVersion: logs.mapVersion };
   }
 
@@ -312,9 +319,9 @@ export class ChangeStream {
 
   #addSource(shard: number, after: number): void {
     assert(this.#sourceOf(shard) === undefined, 'a group has one source');
-    const { range } = this.#options;
+    const { range, memory } = this.#options;
     const runs = must(this.#runsOf(shard), 'the runs of a source were read');
-    const subscription = new Subscription(range, { after, runs }, this.#wake);
+    const subscription = new Subscription(range, { after, runs }, { memory, wake: this.#wake });
     this.#sources.push({ shard, subscription, reader: null });
     this.#numberedByMap = null;
   }
@@ -329,8 +336,19 @@ export class ChangeStream {
   #askVersionFloor(): void {
     const state = this.#state;
     if (state.kind === 'asking' || state.kind === 'failed') return;
-    const source = this.#sources.find(({ subscription }) => subscription.hasCommit);
+    const source = this.#sources.find(({ subscription }) => subscription.next);
     if (source !== undefined) this.#ask(this.#readVersionFloor(source.shard).then(() => state));
+  }
+
+  /** The commit stays in its buffer meanwhile, where it counts and can be discarded. */
+  #askRoom(reserve: NonNullable<ChangeStreamOptions['reserve']>): void {
+    const state = this.#state;
+    if (state.kind === 'asking' || state.kind === 'failed') return;
+    const sources = this.#sources;
+    const inTurn = [...sources.slice(this.#rotation + 1), ...sources];
+    const commit = inTurn.find(({ subscription }) => subscription.next)?.subscription.next;
+    const room = commit && reserve(commit);
+    if (room) this.#ask(room.then(() => state));
   }
 
   /** The rotation keeps a busy shard from starving the others. */
@@ -445,6 +463,11 @@ class SkippedChanges {
       if (changes.length > 0) return { ...commit, changes };
     }
   }
+}
+
+function closeSource({ reader, subscription }: ShardSource): void {
+  reader?.remove(subscription);
+  subscription.close();
 }
 
 /** A store with one shard passes until it is split. */

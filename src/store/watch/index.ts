@@ -26,8 +26,8 @@ export {
   unpackPage,
 } from './change-page.js';
 export type { CommitStream, RawCommit } from './change-stream.js';
+export type { RawChange } from './shared-changes.js';
 export { SpanIndex } from './span-index.js';
-export type { RawChange } from './subscription.js';
 export {
   positionInvalid,
   readPosition,

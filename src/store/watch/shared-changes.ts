@@ -2,19 +2,32 @@
  * Copies changes out of their pages, since a view would keep its whole page in memory. Watches that
  * lag read the same commits one after another, so a long value is copied once while any holds it.
  */
-import { compareBytes, KiB } from '../../runtime/base/index.js';
+import { compareBytes, KiB, unpooled } from '../../runtime/base/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { LoggedChange } from './change-page.js';
-import type { RawChange } from './subscription.js';
+
+/** Watches of the same key share the bytes. */
+export type RawChange =
+  | {
+      readonly type: 'put';
+      readonly key: Uint8Array;
+      /** Undefined for a large value, until FilledStream has read it from `large`. */
+      readonly value: Uint8Array | undefined;
+      readonly large?: BlobReference;
+    }
+  | { readonly type: 'del'; readonly key: Uint8Array };
+
+/** `holders` counts the buffers that have it: see WatchMemory. */
+export type SharedChange = RawChange & { holders: number };
 
 /** For shorter values, the weak references would cost every watch more than they save. */
 const sharedBytesMin = 16 * KiB;
 
 export class SharedChanges {
-  readonly #copies = new Map<string, WeakRef<RawChange>>();
+  readonly #copies = new Map<string, WeakRef<SharedChange>>();
 
   /** `name` is that of the key. */
-  copyOf(change: LoggedChange, version: number, name: string): RawChange {
+  copyOf(change: LoggedChange, version: number, name: string): SharedChange {
     if (change.kind !== 'put' || change.value.length < sharedBytesMin) return copyOf(change);
     const id = `${version} ${name}`;
     const known = this.#copies.get(id)?.deref();
@@ -32,10 +45,10 @@ export class SharedChanges {
   }
 }
 
-function copyOf(change: LoggedChange): RawChange {
-  const key = Buffer.from(change.key);
-  if (change.kind === 'put') return { type: 'put', key, value: Buffer.from(change.value) };
-  if (change.kind !== 'large') return { type: 'del', key };
-  const large = new BlobReference(Buffer.from(change.manifest));
-  return { type: 'put', key, value: undefined, large };
+function copyOf(change: LoggedChange): SharedChange {
+  const key = unpooled(change.key);
+  if (change.kind === 'put') return { type: 'put', key, value: unpooled(change.value), holders: 0 };
+  if (change.kind !== 'large') return { type: 'del', key, holders: 0 };
+  const large = new BlobReference(unpooled(change.manifest));
+  return { type: 'put', key, value: undefined, large, holders: 0 };
 }

@@ -5,7 +5,8 @@
  *   catch-up   reads older pages, each for all waiting subscriptions that it concerns
  *
  * An index finds the subscriptions of a key, so a change costs only what its own watches cost. A
- * subscription that is full or idle is dropped with its place, and catches up when it waits again.
+ * subscription that is full, shortened or idle is dropped with its place, and catches up when it
+ * waits again.
  */
 
 import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.js';
@@ -14,9 +15,10 @@ import { type TimerHandle, throughOutages } from '../../runtime/io/index.js';
 import type { Runs } from '../../storage/state/index.js';
 import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
 import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
-import { SharedChanges } from './shared-changes.js';
+import { type SharedChange, SharedChanges } from './shared-changes.js';
 import { SpanIndex } from './span-index.js';
-import type { RawChange, Subscription } from './subscription.js';
+import type { Subscription } from './subscription.js';
+import type { WatchMemory } from './watch-memory.js';
 import { notInPast } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 
@@ -29,6 +31,7 @@ interface ReaderMember {
 
 export interface SharedReaderDeps {
   readonly logs: WatchedLogs;
+  readonly memory: WatchMemory;
   readonly readRuns: () => Promise<Runs>;
   /** Called when the reader has no members left, and closes. */
   readonly ended: () => void;
@@ -87,6 +90,7 @@ export class SharedReader {
       return;
     }
     this.#idle.delete(subscription);
+    subscription.isAwaited = true;
     if (target !== null) this.#eager.add(subscription);
     if (target !== null && target > this.#target) {
       this.#target = target;
@@ -95,6 +99,7 @@ export class SharedReader {
     if (!this.#members.has(subscription)) {
       const unindex = this.#index.add(subscription.span, subscription);
       this.#members.set(subscription, { number: ++this.#numbers, unindex });
+      subscription.drop = () => this.#drop(subscription);
       this.#behind.add(subscription);
       if (this.#unsent.add(subscription).size === 1) this.#follower?.wake();
     }
@@ -102,6 +107,7 @@ export class SharedReader {
   }
 
   rest(subscription: Subscription): void {
+    subscription.isAwaited = false;
     this.#eager.delete(subscription);
     if (this.#members.has(subscription)) this.#idle.set(subscription, this.#checks);
   }
@@ -267,10 +273,12 @@ export class SharedReader {
       if (page.upTo <= place.after && page.position === null) throw leaderBehind();
       return { page, commits: await this.#commitsOf(page) };
     });
-    const served = new Set(cohort.filter((subscription) => this.#behind.has(subscription)));
+    // A subscription that was shortened may need commits before this page, or in it.
+    const isServed = (one: Subscription) => this.#behind.has(one) && one.after >= place.after;
+    const served = new Set(cohort.filter(isServed));
     const given = this.#distribute(commits, (subscription) => served.has(subscription));
     const reached = { after: page.upTo, position: page.position };
-    for (const subscription of served) subscription.advance(reached);
+    for (const subscription of served) if (isServed(subscription)) subscription.advance(reached);
     this.#announce(given);
   }
 
@@ -296,13 +304,14 @@ export class SharedReader {
     for (const { version, changes } of commits) {
       for (const change of changes) {
         const name = nameOf(change.key);
-        let copy: RawChange | null = null;
+        let copy: SharedChange | null = null;
         this.#index.find(name, (subscription) => {
           if (!isServed(subscription)) return;
           copy ??= this.#changes.copyOf(change, version, name);
           if (subscription.add(version, name, copy)) given.add(subscription);
         });
       }
+      this.#deps.memory.trim();
     }
     return given;
   }

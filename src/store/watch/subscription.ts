@@ -2,54 +2,60 @@
 
 import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.js';
 import { assert, type KeyRange } from '../../runtime/base/index.js';
-import type { BlobReference, Runs } from '../../storage/state/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Runs } from '../../storage/state/index.js';
 import type { FeedPosition } from './change-feed.js';
-
-/** Watches of the same key share the bytes. */
-export type RawChange =
-  | {
-      readonly type: 'put';
-      readonly key: Uint8Array;
-      /** Undefined for a large value, until FilledStream has read it from `large`. */
-      readonly value: Uint8Array | undefined;
-      readonly large?: BlobReference;
-    }
-  | { readonly type: 'del'; readonly key: Uint8Array };
+import type { SharedChange } from './shared-changes.js';
+import { bytesAlone, type WatchMemory } from './watch-memory.js';
 
 export interface ShardCommit {
   readonly version: number;
-  readonly changes: RawChange[];
+  readonly changes: SharedChange[];
 }
 
-/** The buffer is full at this many bytes; it may exceed them by one page. */
-const bufferBytesMax = 1 << 20;
-/** Memory of a change beside its key and value. */
-const changeBytes = 128;
+export interface SubscriptionDeps {
+  readonly memory: WatchMemory;
+  /** Called when a commit or a failure arrives while the watch waits. */
+  readonly wake: () => void;
+}
 
 /**
- * Invariants: `after` never falls; the buffered commits are in log order, and each is taken once.
+ * Invariants: `takenUpTo` never falls, and `after` only in `shorten`. The buffered commits are in
+ * log order, and each is taken once.
  */
 export class Subscription {
   /** The watched range, with its exclusive bounds included; `add` filters those out. */
   readonly span: KeySpan;
-  /** Called when a commit or a failure arrives while the watch waits. */
   readonly wake: () => void;
+  /** Set by the reader: makes it drop the subscription. */
+  drop: () => void = () => undefined;
+  /** Set by the reader while the watch waits. */
+  isAwaited = false;
   /** The runs of the log that the versions refer to. */
   runs: Runs;
+  readonly #memory: WatchMemory;
   readonly #excluded: readonly string[];
   #place: FeedPosition;
   /** The end of the log, while the subscription gets every page that is read there. */
   #head: { readonly version: number } | null = null;
-  #commits: ShardCommit[] = [];
+  /** Undefined for the `#taken` first ones. */
+  #commits: (ShardCommit | undefined)[] = [];
+  /** A position in the log before the buffered commits, if one is known. */
+  #rereadAt: number | null = null;
   #taken = 0;
   #bytes = 0;
   /** Thrown after the buffered commits. */
   failure: { readonly error: unknown } | null = null;
 
-  constructor(range: KeyRange, { after, runs }: { after: number; runs: Runs }, wake: () => void) {
+  constructor(
+    range: KeyRange,
+    { after, runs }: { after: number; runs: Runs },
+    deps: SubscriptionDeps,
+  ) {
     this.runs = runs;
     this.span = spanOf(range);
-    this.wake = wake;
+    this.wake = deps.wake;
+    this.#memory = deps.memory;
     this.#place = { after, position: null };
     const open = [range.gte === undefined && range.gt, range.lte === undefined && range.lt];
     this.#excluded = open.flatMap((key) => (key ? [nameOf(key)] : []));
@@ -68,11 +74,12 @@ export class Subscription {
   }
 
   get isFull(): boolean {
-    return this.#bytes >= bufferBytesMax;
+    return this.#bytes >= limits.watchBufferBytesMax;
   }
 
-  get hasCommit(): boolean {
-    return this.#taken < this.#commits.length;
+  /** The commit that `take` would return. */
+  get next(): ShardCommit | undefined {
+    return this.#commits[this.#taken];
   }
 
   /** All changes up to this version are buffered or taken. */
@@ -86,7 +93,7 @@ export class Subscription {
 
   /** All changes up to this version are taken. */
   get takenUpTo(): number {
-    const next = this.#commits[this.#taken];
+    const { next } = this;
     return next === undefined ? this.after : next.version - 1;
   }
 
@@ -109,22 +116,50 @@ export class Subscription {
   }
 
   /** Buffers a change whose key is in the span; false for one that is excluded or not new. */
-  add(version: number, name: string, change: RawChange): boolean {
+  add(version: number, name: string, change: SharedChange): boolean {
     if (version <= this.after || this.#excluded.includes(name)) return false;
     const last = this.#commits.at(-1);
+    if (last === undefined) this.#rereadAt = this.isLive ? null : this.#place.position;
     if (last?.version === version) last.changes.push(change);
     else this.#commits.push({ version, changes: [change] });
-    this.#bytes += changeBytes + name.length;
-    if (change.type === 'put') this.#bytes += (change.value ?? change.large?.manifest)?.length ?? 0;
+    this.#bytes += bytesAlone(change);
+    this.#memory.hold(this, change);
     return true;
   }
 
   take(): ShardCommit | undefined {
-    const commit = this.#commits[this.#taken];
-    if (commit === undefined || ++this.#taken < this.#commits.length) return commit;
+    const commit = this.next;
+    if (commit === undefined) return undefined;
+    this.#commits[this.#taken++] = undefined;
+    this.#release(commit);
+    return commit;
+  }
+
+  /**
+   * Discards the newest commits beyond `bytesMax`, and goes back to the place before them. A
+   * waiting watch keeps its next commit, so that it always advances.
+   */
+  shorten(bytesMax: number): void {
+    const keptMin = this.isAwaited ? 1 : 0;
+    while (this.#bytes > bytesMax && this.#commits.length - this.#taken > keptMin) {
+      this.drop();
+      const commit = this.#commits.pop() as ShardCommit;
+      this.#place = { after: commit.version - 1, position: this.#rereadAt };
+      this.#release(commit);
+    }
+  }
+
+  /** Frees the buffer of a watch that has ended. `takenUpTo` stays. */
+  close(): void {
+    this.isAwaited = false;
+    this.shorten(0);
+  }
+
+  #release({ changes }: ShardCommit): void {
+    for (const change of changes) this.#bytes -= bytesAlone(change);
+    this.#memory.release(this, changes);
+    if (this.next !== undefined) return;
     this.#commits = [];
     this.#taken = 0;
-    this.#bytes = 0;
-    return commit;
   }
 }

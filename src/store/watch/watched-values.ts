@@ -7,7 +7,7 @@ import { type Timers, throughOutages } from '../../runtime/io/index.js';
 import { lengthOf } from '../../storage/blob/index.js';
 import type { BlobReference } from '../../storage/state/index.js';
 import type { CommitStream, RawCommit } from './change-stream.js';
-import type { RawChange } from './subscription.js';
+import type { RawChange } from './shared-changes.js';
 
 /** A log that keeps its history only for readers. */
 export interface HistoryKeeper {
@@ -75,8 +75,6 @@ export interface FilledStreamDeps {
   readonly values: WatchedValues;
   /** Most bytes of large values in one commit. */
   readonly bytesMax: number;
-  /** Waits for memory before the large values of a commit are read. */
-  readonly reserve?: ((bytes: number) => Promise<void> | null) | undefined;
   readonly timers: Timers;
   readonly isOpen: () => boolean;
 }
@@ -142,8 +140,6 @@ export class FilledStream implements CommitStream {
       .filter(isLarge)
       .reduce((sum, { large }) => sum + lengthOf(large.manifest), 0);
     if (bytes > bytesMax) throw valuesTooLarge(bytes, bytesMax);
-    const room = this.#deps.reserve?.(bytes);
-    if (room) await room;
     const filled: RawChange[] = [];
     for (const change of changes) {
       if (!this.#isWanted()) return null;
@@ -161,6 +157,19 @@ export class FilledStream implements CommitStream {
     }
     return filled;
   }
+}
+
+/** Memory of a change in an answer, beside its key and value. */
+const fieldsBytes = 64;
+
+/** The memory of an answer with these changes. Their values include the large ones. */
+export function deliveredBytes(changes: readonly RawChange[], hasValues: boolean): number {
+  return changes.reduce((sum, change) => {
+    const keyBytes = fieldsBytes + change.key.length;
+    if (!hasValues || change.type === 'del') return sum + keyBytes;
+    const valueBytes = isLarge(change) ? lengthOf(change.large.manifest) : change.value?.length;
+    return sum + keyBytes + (valueBytes ?? 0);
+  }, 0);
 }
 
 function isLarge(change: RawChange): change is RawChange & { readonly large: BlobReference } {

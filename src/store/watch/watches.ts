@@ -1,6 +1,7 @@
 /** The watches of one store, before decoding. They share one reader of each shard's log. */
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import { harmless, type KeyRange } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import { Runs, runsKey } from '../../storage/state/index.js';
 import {
   ChangeStream,
@@ -9,6 +10,7 @@ import {
   type StreamStart,
 } from './change-stream.js';
 import { SharedReader } from './shared-reader.js';
+import { WatchMemory } from './watch-memory.js';
 import {
   type GivenPosition,
   positionInvalid,
@@ -18,8 +20,8 @@ import {
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 import {
+  deliveredBytes,
   FilledStream,
-  type FilledStreamDeps,
   type HistoryKeeper,
   type WatchedStore,
   WatchedValues,
@@ -34,8 +36,8 @@ export interface WatchSince {
   readonly isOrdered?: boolean;
   /** Most bytes of large values in a commit. Without it, the stream reads no large value. */
   readonly largeBytesMax?: number | undefined;
-  /** See FilledStreamDeps. */
-  readonly reserve?: FilledStreamDeps['reserve'];
+  /** Waits for memory for the next commit. It is called again after the wait, until it is null. */
+  readonly reserve?: (bytes: number) => Promise<void> | null;
   /** The watch of a module, which saves no position and can start again after a gap. */
   readonly needsNoHistory?: boolean;
 }
@@ -69,15 +71,22 @@ export class Watches implements StoreWatches {
   /** By group, while it has subscriptions. */
   readonly #readers = new Map<number, SharedReader>();
   readonly #reads = new Map<number, Promise<Runs>>();
+  readonly #memory: WatchMemory;
   readonly #store: WatchedStore;
   readonly #values: WatchedValues;
   readonly #isOpen: () => boolean;
   #isClosed = false;
 
   /** `isStoreOpen` is for an owner that cannot call `close`. */
-  constructor(logs: WatchedLogs, store: WatchedStore, isStoreOpen = (): boolean => true) {
+  constructor(
+    logs: WatchedLogs,
+    store: WatchedStore,
+    isStoreOpen = (): boolean => true,
+    memory = new WatchMemory(limits.watchBuffersBytesMax),
+  ) {
     this.#isOpen = () => !this.#isClosed && isStoreOpen();
     this.logs = logs;
+    this.#memory = memory;
     this.#store = store;
     this.#values = new WatchedValues(store);
   }
@@ -111,7 +120,7 @@ export class Watches implements StoreWatches {
   }
 
   open(range: KeyRange, since: WatchSince = {}): CommitStream {
-    const { position, snapshot, isOrdered = false, largeBytesMax: bytesMax } = since;
+    const { position, snapshot, isOrdered = false, largeBytesMax: bytesMax, reserve } = since;
     const start: StreamStart =
       position === undefined
         ? { kind: 'store', snapshot }
@@ -120,6 +129,9 @@ export class Watches implements StoreWatches {
       range,
       isOrdered,
       logs: this.logs,
+      memory: this.#memory,
+      reserve:
+        reserve && (({ changes }) => reserve(deliveredBytes(changes, bytesMax !== undefined))),
       isOpen: this.#isOpen,
       readerOf: (shard) => this.#readerOf(shard),
       readRuns: (shard) => this.#readRuns(shard),
@@ -134,7 +146,6 @@ export class Watches implements StoreWatches {
       stream,
       values: this.#values,
       bytesMax,
-      reserve: since.reserve,
       timers,
       isOpen: this.#isOpen,
     });
@@ -156,7 +167,7 @@ export class Watches implements StoreWatches {
     if (reader === undefined) {
       const ended = () => this.#readers.delete(group);
       const readRuns = async () => this.fixedRuns.get(shard) ?? this.#readRuns(shard);
-      reader = new SharedReader({ logs: this.logs, readRuns, ended }, shard);
+      reader = new SharedReader({ logs: this.logs, memory: this.#memory, readRuns, ended }, shard);
       this.#readers.set(group, reader);
     }
     return reader;

@@ -353,7 +353,10 @@ test('a put for many watches is encoded once, and sent within the memory of answ
       await putByGrpc(light);
       await until('each watch has the value', () => watches.every((bytes) => bytes() > 100 * KiB));
       const messages = sent.mock.calls.map((call) => call.arguments[0]);
-      assert.is(new Set(messages.filter(({ length }) => length > KiB)).size, 1);
+      // A watch that has waited for memory may have a later position, which its message includes.
+      const encoded = [...new Set(messages.filter(({ length }) => length > KiB))];
+      const distinct = new Set(encoded.map((message) => Buffer.from(message).toString('latin1')));
+      assert.is(encoded.length, distinct.size);
       const amounts = added.mock.calls.flatMap(({ arguments: [who, bytes] }) => {
         return who.includes('heavy') && Math.abs(bytes) > KiB ? bytes : [];
       });

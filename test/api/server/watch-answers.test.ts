@@ -8,7 +8,7 @@ import { limits } from '../../../src/runtime/config/index.js';
 import type { CommitStream } from '../../../src/store/watch/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
-const { signal } = new AbortController();
+const call = { signal: new AbortController().signal, reserve: () => null };
 const nextTick = () => new Promise((resolve) => setImmediate(resolve));
 
 test('a position is sent when it has advanced, and never ahead of a commit', async () => {
@@ -24,7 +24,7 @@ test('a position is sent when it has advanced, and never ahead of a commit', asy
     () => stream,
     { since: '' },
     memoryTimers(clock),
-    signal,
+    call,
     () => () => undefined,
   );
   const iterator = answers[Symbol.asyncIterator]();
@@ -66,7 +66,7 @@ test('a watch ends when a leader of its shards stays silent, and no other watch 
     };
     const logs = { shardsOf: () => shards, newestOf };
     const follow = (lost: () => void) => leaders.follow(logs, {}, lost);
-    const answers = watchAnswers(() => stream, { since: '' }, timers, signal, follow)[
+    const answers = watchAnswers(() => stream, { since: '' }, timers, call, follow)[
       Symbol.asyncIterator
     ]();
     answers.next().catch(({ code }) => ended.push(`${shards} ${code}`));

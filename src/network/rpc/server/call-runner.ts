@@ -9,6 +9,7 @@ import {
   messageOf,
   ShortLivedSet,
   ThemisError,
+  unpooled,
   Waiters,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -177,7 +178,7 @@ class RequestRun implements ServerStreamListener {
   message(bytes: Buffer): void {
     this.#call.received();
     if (this.#request !== null) this.#call.fail(wrongCount('two'));
-    this.#request = bytes;
+    this.#request = this.#method.kind === 'unary' ? bytes : unpooled(bytes);
   }
 
   halfClosed(): void {

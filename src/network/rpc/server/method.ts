@@ -1,5 +1,5 @@
 /** Methods of a service as the server runs them: bytes in, bytes out. */
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { messageOf, ThemisError, unpoolFields } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
 import { checkConfined } from '../method-rights.js';
@@ -62,7 +62,7 @@ export function unary<Request, Response>(
 }
 
 /** One request, any number of answers. Feeds that yield the same object share its encoding. */
-export function list<Request, Response extends object>(
+export function list<Request extends object, Response extends object>(
   service: ServiceDefinition,
   { name, requestType, responseType }: ServedMethodDefinition<Request, Response>,
   handle: (request: Request, call: ServerCall) => AsyncIterable<Response>,
@@ -74,7 +74,8 @@ export function list<Request, Response extends object>(
     kind,
     path: `/${service.fullName}/${name}`,
     run: async function* (request, call) {
-      for await (const response of handle(permitted(requestType, request, call), call)) {
+      const asked = unpoolFields(permitted(requestType, request, call));
+      for await (const response of handle(asked, call)) {
         await call.reserve(bytesOfAnswer(response));
         yield kind === 'feed' ? encodings.getOrInsertComputed(response, encode) : encode(response);
       }
@@ -83,7 +84,7 @@ export function list<Request, Response extends object>(
 }
 
 /** A list without an end, for which a stopping server does not wait. */
-export function feed<Request, Response extends object>(
+export function feed<Request extends object, Response extends object>(
   service: ServiceDefinition,
   method: ServedMethodDefinition<Request, Response>,
   handle: (request: Request, call: ServerCall) => AsyncIterable<Response>,

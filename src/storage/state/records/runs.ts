@@ -11,7 +11,7 @@
  * Ids, starts and floors never fall from one run to the next. On nodes, the first record starts at
  * 0. The id 0 then stands for any run, since positions and backups of 0.5.0 name none.
  */
-import { viewOf } from '../../../runtime/base/index.js';
+import { unpooled, viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { RandomStream } from '../../../runtime/io/index.js';
 import { runsKey, versionFloorKey } from './reserved-keys.js';
@@ -45,7 +45,8 @@ export class Runs {
 
   /** `get` reads a record of one shard. */
   static async read(get: (key: Uint8Array) => Promise<Uint8Array | undefined>): Promise<Runs> {
-    return new Runs(...(await Promise.all([get(runsKey), get(versionFloorKey)])));
+    const [record, floorRecord] = await Promise.all([get(runsKey), get(versionFloorKey)]);
+    return new Runs(record && unpooled(record), floorRecord && unpooled(floorRecord));
   }
 
   /** Together with `index`, it names the state after that entry. */

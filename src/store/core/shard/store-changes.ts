@@ -5,7 +5,7 @@
 
 import type { ReplicatedLog } from '../../../protocols/consensus/index.js';
 import { nameOf } from '../../../protocols/transaction/index.js';
-import { assert, closingError, type KeyRange, MiB } from '../../../runtime/base/index.js';
+import { assert, closingError, type KeyRange, MiB, unpooled } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { VersionedReader } from '../../../storage/state/index.js';
 import { RingReader } from '../../../storage/wal/index.js';
@@ -240,6 +240,8 @@ interface CommandRun {
 const recentBytesMax = 4 * MiB;
 /** Heap bytes of the view of one command. */
 const viewBytes = 96;
+/** Bytes of a run's objects, and of the bookkeeping of its memory. */
+const runBytes = 320;
 
 /**
  * Copies of the newest committed commands, so that a watch that keeps up reads no file.
@@ -261,13 +263,13 @@ class RecentCommands {
     const last = this.#runs.at(-1);
     const isNext = last === undefined || firstVersion === last.firstVersion + last.commands.length;
     assert(isNext, 'cached commands have consecutive versions');
-    const memory = Buffer.concat(views);
+    const memory = unpooled(views);
     let at = 0;
     const commands = views.map(({ length }) => {
       at += length;
       return memory.subarray(at - length, at);
     });
-    const bytes = memory.length + commands.length * viewBytes;
+    const bytes = runBytes + memory.length + commands.length * viewBytes;
     this.#runs.push({ firstVersion, commands, bytes });
     this.#bytes += bytes;
     if (this.#bytes > recentBytesMax) this.#trim();
