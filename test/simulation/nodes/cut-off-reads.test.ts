@@ -24,8 +24,8 @@ test('a stream goes on at the next leader when its node is cut off', () => {
     }
     assert.ok(Buffer.concat(chunks).equals(value));
   };
-  // A stripe needs the fragments of two nodes.
-  return DirectedCluster.with(1, script, { redundancy: '2+1' }, { layout: { nodes: 4 } });
+  // With five nodes, a stripe needs the fragments of two.
+  return DirectedCluster.with(1, script, {}, { layout: { nodes: 5 } });
 });
 
 test('a read goes on when nodes are slow to list their fragments', () =>
