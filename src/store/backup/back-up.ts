@@ -164,7 +164,7 @@ async function copyTo(
   const where = { fileSystem, source: source.location, folder, replaces, lineage };
   let place: BackupFolder | null = null;
   try {
-    place = await BackupFolder.take(where, ports.files);
+    place = await BackupFolder.take(where, ports);
     const own = replaces ? target : withDevicesIn(place.store, target);
     const copy = new Copy(ports, place.store, own, plan.pace);
     const replacesBackup = place.start === 'earlier';

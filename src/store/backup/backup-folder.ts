@@ -14,7 +14,6 @@ import { basename, dirname } from 'node:path';
 import { MiB, ThemisError } from '../../runtime/base/index.js';
 import { isUrl, limits } from '../../runtime/config/index.js';
 import {
-  type BackgroundFiles,
   copyFolder,
   deletedPathIn,
   type FileSystem,
@@ -27,7 +26,6 @@ import {
 } from '../../runtime/io/index.js';
 import {
   acquireFolderLock,
-  areCopies,
   completesStore,
   type FolderLock,
   isBeingFilled,
@@ -36,7 +34,9 @@ import {
   workName,
 } from '../core/index.js';
 import { backupName, CopiedValues } from './copied-values.js';
+import type { BackupPorts } from './copy.js';
 import { type Lineage, relationOf } from './lineage.js';
+import { whyOriginalKeeps } from './original-store.js';
 
 export interface BackupFolderOptions {
   readonly fileSystem: FileSystem;
@@ -59,15 +59,15 @@ export class BackupFolder {
    */
   start: 'empty' | 'earlier' | 'leftover' = 'empty';
   readonly #options: BackupFolderOptions;
-  readonly #files: BackgroundFiles;
+  readonly #ports: BackupPorts;
   readonly #work: string;
   readonly #isInPlace: boolean;
   readonly #earlier: string;
   readonly #locks: FolderLock[] = [];
 
-  private constructor(options: BackupFolderOptions, files: BackgroundFiles) {
+  private constructor(options: BackupFolderOptions, ports: BackupPorts) {
     this.#options = options;
-    this.#files = files;
+    this.#ports = ports;
     this.#work = workFolderFor(options);
     this.#isInPlace = dirname(this.#work) === options.folder;
     this.store = `${this.#work}/store`;
@@ -79,10 +79,10 @@ export class BackupFolder {
    * Throws THEMIS_FOLDER_INVALID for an unsuitable folder, before anything is written, and
    * LEVEL_LOCKED while another call works there or the backup is open.
    */
-  static async take(options: BackupFolderOptions, files: BackgroundFiles): Promise<BackupFolder> {
+  static async take(options: BackupFolderOptions, ports: BackupPorts): Promise<BackupFolder> {
     checkFolder(options);
-    await refuseOtherLineage(options, files);
-    const place = new BackupFolder(options, files);
+    await refuseOtherLineage(options, ports);
+    const place = new BackupFolder(options, ports);
     try {
       await place.#take();
       return place;
@@ -99,7 +99,7 @@ export class BackupFolder {
     await removeFolder(replaced);
     fileSystem.rename(this.store, replaced);
     fileSystem.rename(this.rewritten, this.store);
-    await this.#files.syncDirectory(this.#work);
+    await this.#ports.files.syncDirectory(this.#work);
     await removeFolder(replaced);
   }
 
@@ -119,7 +119,7 @@ export class BackupFolder {
     if (isWindows) for (const lock of this.#locks.splice(1)) await lock.release();
     if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);
     fileSystem.rename(this.store, folder);
-    await this.#files.syncDirectory(dirname(folder));
+    await this.#ports.files.syncDirectory(dirname(folder));
     if (fileSystem.stat(this.#earlier) !== null) await this.#removeEarlier();
     await this.#removeWork();
   }
@@ -143,7 +143,7 @@ export class BackupFolder {
     if (fileSystem.stat(this.store) !== null) this.start = 'leftover';
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
-    await refuseOtherLineage(this.#options, this.#files);
+    await refuseOtherLineage(this.#options, this.#ports);
     this.start = 'earlier';
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
   }
@@ -157,7 +157,7 @@ export class BackupFolder {
     const early = names.filter((name) => !completesStore(name));
     for (const group of [early, names.filter(completesStore)]) {
       for (const name of group) fileSystem.rename(`${this.store}/${name}`, `${folder}/${name}`);
-      await this.#files.syncDirectory(folder);
+      await this.#ports.files.syncDirectory(folder);
     }
     await this.#removeWork();
   }
@@ -179,7 +179,7 @@ export class BackupFolder {
       const isOwn = isCutOff && fileSystem.stat(`${this.store}/${name}`) === null;
       if (!isOwn) throw invalid(folder, `is not empty: it has "${name}"`);
       fileSystem.rename(`${folder}/${name}`, `${this.store}/${name}`);
-      await this.#files.syncDirectory(this.store);
+      await this.#ports.files.syncDirectory(this.store);
     }
   }
 
@@ -196,7 +196,7 @@ export class BackupFolder {
       if (isOfBackup(name) || taken.has(name)) continue;
       fileSystem.rename(`${this.#earlier}/${name}`, `${folder}/${name}`);
     }
-    await this.#files.syncDirectory(folder);
+    await this.#ports.files.syncDirectory(folder);
     await removeFolder(this.#earlier);
   }
 
@@ -273,19 +273,21 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
 
 /** A wrong path, a stale or restored store, or a loss must not cost the only copy of a key. */
 async function refuseOtherLineage(
-  { fileSystem, source, folder, replaces, lineage }: BackupFolderOptions,
-  files: BackgroundFiles,
+  { source, folder, replaces, lineage }: BackupFolderOptions,
+  ports: BackupPorts,
 ): Promise<void> {
   if (!replaces || lineage === undefined) return;
-  const found = await CopiedValues.find(files, folder);
+  const found = await CopiedValues.find(ports.files, folder);
   if (found === null) return;
   const earlier = found.lineage;
   const relation = relationOf(earlier, lineage);
   if (relation === 'past') {
-    // It is in the past of a store and of its copy, until one of them replaces it.
-    if (found.source === null || !areCopies(fileSystem, source, found.source)) return;
-    const what = `holds the backup of ${found.source}, and ${source} is a copy of that store`;
-    throw invalid(folder, `${what}. If the store has moved, remove or rename its former folder`);
+    if (found.source === null) return;
+    const writer = { folder: found.source, lineage: earlier };
+    const why = await whyOriginalKeeps(ports, writer, { folder: source, lineage });
+    if (why === null) return;
+    const ifHeir = 'If this store has replaced it, stop it, and remove or rename its folder';
+    throw invalid(folder, `holds the backup of ${found.source}, and ${why}. ${ifHeir}`);
   }
   if (relation === 'unrelated') {
     const [other, own] = [earlier.stores[0]?.id, lineage.stores[0]?.id];

@@ -77,7 +77,7 @@ export {
   useWhileLocked,
 } from './folder/folder-lock.js';
 export { migrateInMemory, migrateReplicas } from './folder/migrations.js';
-export { areCopies, lockForWriting } from './folder/shared-files.js';
+export { areCopies, lockForWriting, nodeFoldersIn } from './folder/shared-files.js';
 export { findState, stateDirectory } from './folder/state-copy.js';
 export { takeOverFolder } from './folder/take-over-folder.js';
 export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';

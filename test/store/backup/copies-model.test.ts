@@ -1,10 +1,10 @@
-/** Real stores are written, copied, put back, backed up and restored at random. */
+/** Real stores are written, copied, renamed, put back, backed up and restored at random. */
 // long: it opens stores some hundred times
 import assert from 'node:assert/strict';
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import { open, restore, storeOf, type Themis } from '../../../src/api/database/index.js';
-import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
+import { codeOf, KiB, MiB, messageOf, must } from '../../../src/runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { Runs, runsKey } from '../../../src/storage/state/index.js';
@@ -18,7 +18,9 @@ interface Write {
 }
 
 interface ModelStore {
-  readonly folder: string;
+  folder: string;
+  /** Copies share it, and a restore gives a new one. */
+  id: symbol;
   /** All writes in its past, oldest first. */
   writes: readonly Write[];
   /** How many of them came by a restore, which keeps neither versions nor positions. */
@@ -27,15 +29,21 @@ interface ModelStore {
 
 const compacted = 'THEMIS_REVISION_COMPACTED';
 
+function isInPast({ writes }: ModelStore, of: ModelStore): boolean {
+  return writes.every((write, at) => of.writes[at] === write);
+}
+
 class CopiesModel {
   readonly #root = temporaryFolder();
   readonly #backup = `${this.#root}/backup`;
   readonly #options: ThemisOptions;
   readonly stores = [0, 1].map((at): ModelStore => {
-    return { folder: `${this.#root}/${at}`, writes: [], restored: 0 };
+    return { folder: `${this.#root}/${at}`, id: Symbol(), writes: [], restored: 0 };
   });
   readonly #all: Write[] = [];
-  #backedUp: readonly Write[] = [];
+  /** The store that wrote the backup, as it was then. */
+  #writer: ModelStore = { folder: '', id: Symbol(), writes: [], restored: 0 };
+  #renames = 0;
   readonly outcomes = new Set<string>();
 
   constructor(options: ThemisOptions) {
@@ -73,30 +81,59 @@ class CopiesModel {
   copy(from: ModelStore, to: ModelStore): void {
     rmSync(to.folder, { recursive: true, force: true });
     cpSync(from.folder, to.folder, { recursive: true });
-    Object.assign(to, { writes: from.writes, restored: from.restored });
+    Object.assign(to, { ...from, folder: to.folder });
+  }
+
+  rename(store: ModelStore, folder = `${this.#root}/renamed-${this.#renames++}`): void {
+    renameSync(store.folder, folder);
+    store.folder = folder;
+  }
+
+  swap(one: ModelStore, other: ModelStore): void {
+    const [own, its] = [one.folder, other.folder];
+    this.rename(one);
+    this.rename(other, own);
+    this.rename(one, its);
   }
 
   /** Writes first, so that each state of a backup is that of one write. */
   async backUp(store: ModelStore): Promise<void> {
     await this.write(store);
     const backUp = (db: Themis) => db.backup(this.#backup).then(() => 'replaced', codeOf);
-    // All stores back up from one path, as in containers, so that only their runs tell them apart.
-    const folder = `${this.#root}/mounted`;
-    renameSync(store.folder, folder);
-    const outcome = await this.#use({ ...store, folder }, backUp, { readOnly: true });
-    renameSync(folder, store.folder);
-    const isPast = this.#backedUp.every((write, at) => store.writes[at] === write);
-    assert.equal(outcome, isPast ? 'replaced' : 'THEMIS_FOLDER_INVALID');
-    this.outcomes.add(`${outcome}`);
-    if (isPast) this.#backedUp = store.writes;
+    const outcome = await this.#use(store, backUp, { readOnly: true });
+    const expected = this.#outcomeFor(store);
+    assert.equal(outcome, expected === 'replaced' ? expected : 'THEMIS_FOLDER_INVALID', expected);
+    this.outcomes.add(expected);
+    if (expected === 'replaced') this.#writer = { ...store };
   }
 
-  async restore(store: ModelStore): Promise<void> {
+  /** As in containers, which all have one path, so that only their runs tell them apart. */
+  async backUpMounted(store: ModelStore): Promise<void> {
+    const { folder } = store;
+    this.rename(store, `${this.#root}/mounted`);
+    await this.backUp(store);
+    this.rename(store, folder);
+  }
+
+  #outcomeFor(store: ModelStore): string {
+    const writer = this.#writer;
+    if (!isInPast(writer, store)) return 'backup is ahead';
+    const original = this.stores.find(({ folder, id }) => {
+      return folder === writer.folder && id === writer.id;
+    });
+    if (original === undefined || original === store) return 'replaced';
+    if (original.id === store.id) return 'copy beside its original';
+    return isInPast(original, store) ? 'replaced' : 'original is ahead';
+  }
+
+  /** From the backup, or from another store. */
+  async restore(store: ModelStore, from?: ModelStore): Promise<void> {
     rmSync(store.folder, { recursive: true });
     const { shared: _, ...options } = this.#options;
-    await restore(this.#backup, store.folder, { store: options });
-    Object.assign(store, { writes: this.#backedUp, restored: this.#backedUp.length });
-    assert.equal(await this.#use(store, (db) => db.get('key')), this.#backedUp.at(-1)?.value);
+    await restore(from?.folder ?? this.#backup, store.folder, { store: options });
+    const { writes } = from ?? this.#writer;
+    Object.assign(store, { id: Symbol(), writes, restored: writes.length });
+    assert.equal(await this.#use(store, (db) => db.get('key')), writes.at(-1)?.value);
   }
 
   async #use<T>({ folder }: ModelStore, work: (db: Themis) => Promise<T>, more?: ThemisOptions) {
@@ -117,20 +154,60 @@ for (const [seed, [name, steps, options]] of forms.entries()) {
     const [first, second] = model.stores as [ModelStore, ModelStore];
     await model.write(first);
     model.copy(first, second);
-    await model.backUp(first);
+    await model.backUpMounted(first);
     // The copy must have passed the log index of the backup.
     await model.write(second);
+    await model.backUpMounted(second);
+    await model.backUp(first);
+    await model.restore(second);
+    await model.write(first);
     await model.backUp(second);
     const random = seededRandom(seed).stream('copies');
     for (let step = 0; step < steps; step++) {
       const [one, other] = random.below(2) === 0 ? [first, second] : [second, first];
-      const kind = random.below(6);
-      if (kind < 2) await model.write(one);
-      else if (kind < 4) await model.backUp(one);
-      else if (kind < 5) model.copy(one, other);
-      else await model.restore(one);
+      const kinds = [
+        () => model.write(one),
+        () => model.backUp(one),
+        () => model.backUpMounted(one),
+        () => model.copy(one, other),
+        () => model.rename(one),
+        () => model.swap(one, other),
+        () => model.restore(one),
+        () => model.restore(one, other),
+      ];
+      await kinds[random.below(kinds.length)]?.();
+      if (random.below(2) === 0) await model.backUp(random.below(2) === 0 ? one : other);
     }
-    assert.ok(model.outcomes.has(compacted) && model.outcomes.has('THEMIS_FOLDER_INVALID'));
+    for (const outcome of [compacted, 'backup is ahead', 'original is ahead']) {
+      assert.ok(model.outcomes.has(outcome), outcome);
+    }
+  });
+}
+
+for (const [name, , options] of forms) {
+  test(`a restored copy of ${name} replaces a backup only as its successor`, async () => {
+    const root = temporaryFolder();
+    const at = (folder: string) => `${root}/${folder}`;
+    const backUp = async (folder: string, to: string) => {
+      await using db = await open(at(folder), { readOnly: true });
+      return await db.backup(at(to)).then(() => 'replaced', messageOf);
+    };
+    const original = await open(at('db'), { segmentBytes: 4 * MiB, ...options });
+    await original.put('order', '1');
+    await original.backup(at('backup'));
+    await restore(at('backup'), at('staging'));
+    assert.match(await backUp('staging', 'backup'), /is still running/);
+    await original.put('order', '2');
+    await original.close();
+    assert.match(await backUp('staging', 'backup'), /has writes that/);
+
+    cpSync(at('backup'), at('of-converted'), { recursive: true });
+    await restore(at('db'), at('converted'));
+    assert.equal(await backUp('converted', 'of-converted'), 'replaced');
+
+    const files = readdirSync(at('db'), { recursive: true, encoding: 'utf8' });
+    for (const file of files.filter((path) => /\blog[\\/]/.test(path))) rmSync(at(`db/${file}`));
+    assert.equal(await backUp('staging', 'backup'), 'replaced');
   });
 }
 

@@ -1,0 +1,69 @@
+/**
+ * A backup is in the past of its writer, and also of every copy of that store and every store that
+ * was restored from it. Only the folder of the writer shows which of them is the real store.
+ *
+ *   that folder                                        another store with the backup in its past
+ *   has no such store, or one too damaged to open      replaces the backup, as after a loss
+ *   is closed, and the other has all its writes        replaces it, as after a conversion
+ *   is open, or has writes that the other lacks        is refused
+ *   has the files that the other was copied from       is refused
+ */
+import { codeOf, messageOf } from '../../runtime/base/index.js';
+import { validateOptions } from '../../runtime/config/index.js';
+import { type FileSystem, isSameFolder, unlessRefused } from '../../runtime/io/index.js';
+import { loadKernel } from '../../runtime/kernel/index.js';
+import { areCopies, identityIn, inspectFolder, nodeFoldersIn } from '../core/index.js';
+import type { BackupPorts } from './copy.js';
+import { type Lineage, relationOf } from './lineage.js';
+import { sourceOfStore } from './restore-source.js';
+
+export interface StoreInFolder {
+  readonly folder: string;
+  readonly lineage: Lineage;
+}
+
+const damageCodes: ReadonlySet<string | undefined> = new Set([
+  'THEMIS_LOG_CORRUPT',
+  'THEMIS_LOG_UNKNOWN',
+  'THEMIS_SNAPSHOT_CORRUPT',
+  'THEMIS_SUPERBLOCK_CORRUPT',
+  // A store with replicas has lost its majority.
+  'THEMIS_UNAVAILABLE',
+]);
+
+/** Why the backup stays with its `writer`, as a clause; null if `heir` may replace it. */
+export async function whyOriginalKeeps(
+  { fileSystem, openStore }: BackupPorts,
+  writer: StoreInFolder,
+  heir: StoreInFolder,
+): Promise<string | null> {
+  const { folder } = writer;
+  if (areCopies(fileSystem, heir.folder, folder)) return `${heir.folder} is a copy of that store`;
+  if (isSameFolder(fileSystem, heir.folder, folder)) return null;
+  // The id comes first, so that no unrelated store is locked.
+  if (!storeIdsIn(fileSystem, folder).includes(writer.lineage.stores[0]?.id ?? '')) return null;
+  try {
+    const closed = validateOptions(folder, { createIfMissing: false, readOnly: true });
+    const store = await openStore(closed);
+    const present = await sourceOfStore(store, folder)
+      .lineage()
+      .finally(() => store.close());
+    if (relationOf(present, heir.lineage) === 'past') return null;
+    return `that store has writes that ${heir.folder} lacks`;
+  } catch (error) {
+    if (damageCodes.has(codeOf(error))) return null;
+    if (codeOf(error) === 'LEVEL_LOCKED') return 'that store is still running';
+    return `that store may still be in use (${messageOf(error)})`;
+  }
+}
+
+/** A store with replicas has its id in each node, of which some may be lost. */
+function storeIdsIn(fileSystem: FileSystem, folder: string): string[] {
+  const { kind } = inspectFolder(fileSystem, folder);
+  if (kind !== 'store' && kind !== 'replicas') return [];
+  const { kernel } = loadKernel({ force: undefined });
+  return [folder, ...nodeFoldersIn(fileSystem, folder)].flatMap((path) => {
+    const identity = unlessRefused(() => identityIn(fileSystem, path, kernel));
+    return identity === null ? [] : Buffer.from(identity.clusterId).toString('hex');
+  });
+}
