@@ -23,8 +23,9 @@ import {
   unlessRefused,
 } from '../../runtime/io/index.js';
 import { loadKernel } from '../../runtime/kernel/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import type { OpenStore, PublicStore } from '../../store/contract/index.js';
 import {
+  ArchiveNote,
   acquireReadLock,
   checkFolderAt,
   excludeWriters,
@@ -42,7 +43,7 @@ export type Unattached = 'ended' | 'silent';
 /** `open` with the option `attach`. It waits for a process that is starting or stopping. */
 export async function attachOrOpen(
   options: ValidatedOptions,
-  openHere: () => Promise<PublicStore>,
+  openHere: OpenStore,
 ): Promise<PublicStore> {
   const { location, kernel, shared, readOnly, errorIfExists } = options;
   if (shared) throw invalid('attach is given with shared; a shared store needs only shared.');
@@ -52,7 +53,9 @@ export async function attachOrOpen(
     try {
       // The lock comes first: `openHere` may refuse options that only a store of its own needs.
       await refuseIfWritten(location, kernel);
-      return await openHere();
+      const own = await openHere(options);
+      warnOfUnshipped(options);
+      return own;
     } catch (error) {
       if (!isThemisError(error, 'LEVEL_LOCKED')) throw systemFailure(`Opening ${location}`, error);
       const store = await attachedStore(location);
@@ -60,6 +63,15 @@ export async function attachOrOpen(
       if (clock.monotonicMs() >= deadlineMs) throw unanswered(location, error);
     }
   }
+}
+
+/** Like a command, a script has neither the credentials nor the key of its program's archive. */
+function warnOfUnshipped({ location, archive, readOnly }: ValidatedOptions): void {
+  const noted = readOnly || archive !== undefined ? null : new ArchiveNote(location).read();
+  if (noted === null) return;
+  const when = 'at the next open with that archive';
+  const message = `No program has ${location} open, so ${noted} gets this script's writes ${when}.`;
+  process.emitWarning(message, { type: 'ThemisWarning' });
 }
 
 /** Throws LEVEL_LOCKED if a writer has the folder open. */

@@ -19,6 +19,7 @@ import {
 import type { BackupPorts } from '../../store/backup/index.js';
 import { type OpenStore, requireErased, type StoreUse } from '../../store/contract/index.js';
 import {
+  ArchiveNote,
   checkFolderAt,
   clusterName,
   lostKeys,
@@ -71,6 +72,9 @@ export function backupPorts(): BackupPorts {
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   const { location, readOnly, shared } = options;
   const served = (store: EmbeddedStore): EmbeddedStore => {
+    if (store.archive !== undefined && options.archive === undefined) {
+      store.archive.missing = new ArchiveNote(location).doubt();
+    }
     // shared-owner.ts serves a shared store.
     if (!shared) serveFolder(location, store);
     return store;

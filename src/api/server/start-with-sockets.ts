@@ -31,7 +31,7 @@ import {
 } from '../../runtime/io/index.js';
 import { checkAddon } from '../../runtime/kernel/index.js';
 import { Archiver } from '../../store/backup/index.js';
-import { auditFileName, requireNotedArchive } from '../../store/core/index.js';
+import { ArchiveNote, auditFileName, requireNotedArchive } from '../../store/core/index.js';
 import { announcedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 import { nodeAdmin } from './node-admin.js';
@@ -52,6 +52,8 @@ export async function startWithSockets(
   const callFailed = inCallerContext(options.callFailed ?? (() => undefined));
   checkAddon(engine?.kernel);
   requireNotedArchive(directory, engine ?? {});
+  const doubt = engine?.archive === undefined ? new ArchiveNote(directory).doubt() : null;
+  if (doubt !== null) process.emitWarning(doubt, { type: 'ThemisWarning' });
   const machine = nodeMachine(engine?.kernel);
   const files = readingFrom(folder, machine.files);
   const etcd = etcdAddressOf(options.announce ?? '');

@@ -27,7 +27,7 @@ export const archiveRefuseMs = 60_000;
 /** How long `open` waits for the archive, and how long if the store is empty. */
 export const archiveOpenMs = 2_000;
 export const archiveBlankOpenMs = 30_000;
-/** How often a new cluster that waits for its archive, or for a restore, checks again. */
+/** How often a new cluster or a restore that waits for its archive checks again. */
 export const archiveAwaitMs = 2_000;
 /** The pause after a node's restore has failed; each attempt reads the whole restore point. */
 export const archiveRestoreRetryMs = 30_000;
@@ -56,6 +56,8 @@ export const archiveLookMs = 10_000;
 export const archiveLookNames = 1_000;
 /** The longest interval of full checks, and the interval of lists while the store is idle. */
 export const archiveLookAllMsMax = 600_000;
+/** Shortest interval at which the writer checks that a restore can choose a branch. */
+export const archiveRivalsMs = 20_000;
 /** Size at which an object is written. A longer command is not split. */
 export const archiveObjectBytes = 4 * MiB;
 /** Newest commands that a store without replicas keeps for its archive; the rest is read from disk. */

@@ -81,7 +81,8 @@ export interface ThemisOptions {
   readonly shared?: boolean | undefined;
   /**
    * For scripts: if another process has the folder open, use the store through that process, until
-   * it closes. Otherwise open the folder as usual. Not with `shared`. Default false.
+   * it closes. Otherwise open the folder, also without its `archive`. Not with `shared`.
+   * Default false.
    */
   readonly attach?: boolean | undefined;
   /** Wait for `open()` instead of opening at the next tick. Default false. */

@@ -17,7 +17,13 @@ export {
   restorePointAt,
 } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
-export { branchText, chooseBranch, hasData, readBranches } from './archive/branches.js';
+export {
+  afterSilence,
+  branchText,
+  chooseBranch,
+  hasData,
+  readBranches,
+} from './archive/branches.js';
 export { descriptorName } from './archive/descriptor-name.js';
 export { readsBlank } from './archive/histories.js';
 export { wholeTimes } from './archive/holes.js';

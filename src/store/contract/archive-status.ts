@@ -51,6 +51,8 @@ export interface RunningArchive {
 export class ArchiveBinding {
   readonly events: EventRecorder;
   running: RunningArchive | null = null;
+  /** A finding if no archive runs, although the store may need one. */
+  missing: string | null = null;
 
   constructor(events: EventRecorder) {
     this.events = events;
@@ -66,7 +68,7 @@ export class ArchiveBinding {
   }
 
   get findings(): string[] {
-    const problem = this.running?.status().problem ?? null;
+    const problem = this.running?.status().problem ?? this.missing;
     const held = this.pausesWrites ? ['No write is accepted until the archive has caught up.'] : [];
     return problem === null ? held : [problem, ...held];
   }

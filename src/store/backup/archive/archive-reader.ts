@@ -3,11 +3,13 @@
 import { type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
+import { type Clock, nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
 import { joinedStores, type Lineage } from '../lineage.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import {
+  afterSilence,
+  ambiguityOf,
   type Branch,
   chooseBranch,
   hasData,
@@ -69,6 +71,24 @@ export interface RestoreChoice {
   readonly readsOnce?: boolean;
   readonly sortBytes?: number;
   readonly onReplay?: ReplayListener;
+  /** Lets the restore wait until a replaced store has proved to be stopped, or to be running. */
+  readonly wait?: (ms: number) => Promise<void>;
+}
+
+/**
+ * A killed store looks like an idle one until its next segment is overdue. The wait is bounded,
+ * since the clock of that store may have been ahead.
+ */
+async function decidedBranches(whole: ArchiveObjects, choice: RestoreChoice, clock: Clock) {
+  const { atMs, branch: name, wait } = choice;
+  const waitMsMax = limits.archiveIdleMsMax + limits.archiveSilenceMs;
+  for (let waitedMs = 0; ; waitedMs += limits.archiveAwaitMs) {
+    const branches = await readBranches(whole);
+    const isAmbiguous = (nowMs: number) => ambiguityOf(branches, { atMs, name, nowMs }) !== null;
+    const isPending = isAmbiguous(clock.wallMs()) && !isAmbiguous(afterSilence);
+    if (!isPending || wait === undefined || waitedMs > waitMsMax) return branches;
+    await wait(limits.archiveAwaitMs);
+  }
 }
 
 /** Null unless a clock was set back across the time `atMs`, or since its restore point. */
@@ -90,7 +110,7 @@ export async function restorePointAt(
   { atMs: chosenMs, takesOver, allowsGap = false, readsOnce = false, ...choice }: RestoreChoice,
   clock = nodeClock(),
 ): Promise<RestorePoint> {
-  const branches = await readBranches(whole);
+  const branches = await decidedBranches(whole, { ...choice, atMs: chosenMs }, clock);
   const wanted = { atMs: chosenMs, name: choice.branch, nowMs: clock.wallMs() };
   const followed = chooseBranch(branches, wanted);
   const { archive, contents } = takesOver ? originalOf(followed, branches) : followed;

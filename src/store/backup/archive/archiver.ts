@@ -20,7 +20,7 @@ import {
   type ThemisOptions,
 } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import { isWithin, type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
+import { isWithin, pause, type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
 import { folderOnThread } from '../../../runtime/pool/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
@@ -50,6 +50,7 @@ import { ArchiveWriter, type RoundKind } from './archive-writer.js';
 import { Backpressure } from './backpressure.js';
 import { isBlank } from './histories.js';
 import type { ChainBreak } from './holes.js';
+import { RivalWatch } from './rival-watch.js';
 import type { ArchiveSegment } from './segments.js';
 import { timeText } from './spans.js';
 import { decideStart, findingOf, inspectArchive, type StoreCondition } from './start-table.js';
@@ -89,6 +90,7 @@ const progressMs = 500;
  */
 export class Archiver implements RunningArchive {
   readonly backpressure: Backpressure;
+  readonly rivals: RivalWatch;
   readonly #asked: AskedProgress;
   readonly #deps: AccessDeps;
   readonly #folder: string;
@@ -155,6 +157,7 @@ export class Archiver implements RunningArchive {
     this.#options = options;
     this.#note = deps.objects === undefined ? new ArchiveNote(folder) : null;
     this.backpressure = new Backpressure(deps, options.snapshotLogBytes ?? limits.snapshotLogBytes);
+    this.rivals = new RivalWatch(deps.clock);
     this.#asked = new AskedProgress(deps.clock);
     this.#access = accessTo(place, secret, deps, this.#stop.signal, folderOnThread);
     this.#startedMs = deps.clock.monotonicMs();
@@ -180,7 +183,8 @@ export class Archiver implements RunningArchive {
 
   /** Lets `fill` copy the newest moment into a store, which takes the archive over. */
   async restore(fill: (point: RestorePoint, pace: Pace) => Promise<unknown>) {
-    const choice = { atMs: null, range: null, readsOnce: true, takesOver: true };
+    const wait = (ms: number) => pause(this.#deps.timers, ms);
+    const choice = { atMs: null, range: null, readsOnce: true, takesOver: true, wait };
     const pace = new Pace(this.#deps, { signal: this.#stop.signal });
     const reading = { keyFile: this.#options.archiveKeyFile, signal: this.#stop.signal };
     const own = await this.#open();
@@ -231,7 +235,7 @@ export class Archiver implements RunningArchive {
     const isFirst = this.#known.archivedMs === null && archivedMs !== null;
     // Nodes may reach one archive by several paths. A node with a note may be moving to another.
     if (isFirst && writer.location === this.#access.location) void this.#remember();
-    else if (isFirst && !this.#note?.read()) void this.#remember(true);
+    else if (isFirst && (!this.#note?.read() || this.#note.isCopied())) void this.#remember(true);
     this.#known = { earliestMs, archivedMs, baseMs };
     this.#safeMs = archivedMs === null ? null : reportedMs - lagMs;
   }
@@ -317,7 +321,7 @@ export class Archiver implements RunningArchive {
     this.#writer?.close();
     this.#writePause?.refuseWaiters(this.#unshipped('Nothing was written: the store closes.'));
     this.#writePause?.release();
-    await this.#within(unwindMs, Promise.all([this.#running, this.job]));
+    await this.#within(unwindMs, Promise.all([this.#running, this.job, this.rivals.running]));
   }
 
   /** Starts for an empty store. Returns whether the archive has its first base, and is its own. */
@@ -362,7 +366,8 @@ export class Archiver implements RunningArchive {
     }
     const isAway = name === 'failing' && isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE');
     const keeper = this.#writer?.keeper;
-    return isAway ? messageOf(error) : (keeper?.problem ?? keeper?.lacking.problem ?? null);
+    if (isAway) return messageOf(error);
+    return keeper?.problem ?? keeper?.lacking.problem ?? this.rivals.problem;
   }
 
   /** The writer reports the problems of the archive, once for the cluster. */
@@ -421,6 +426,11 @@ export class Archiver implements RunningArchive {
     this.backpressure.update(asks ? this.#asked.sample(askWriter) : this.progress());
   }
 
+  #watchRivals({ events }: ArchiveSubject): void {
+    const head = this.#state.name === 'shipping' ? this.#writer?.head : null;
+    if (head && this.#archive !== null) this.rivals.checkIfDue(this.#archive, head, events);
+  }
+
   #tick(subject: ArchiveSubject): void {
     const term = subject.term();
     // The round of a standby may hang in an outage, while a new writer must take its cuts.
@@ -429,6 +439,7 @@ export class Archiver implements RunningArchive {
     this.#recordLag(subject);
     this.#pauseWrites();
     this.#slowWrites(subject);
+    this.#watchRivals(subject);
     if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, 'tick');
     else this.#cutAside();
   }

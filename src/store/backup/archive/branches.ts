@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto';
 import { groupOf } from '../../../protocols/metadata/index.js';
-import { invalid, must, ThemisError } from '../../../runtime/base/index.js';
+import { invalid, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { historyKeysStart } from '../../../storage/state/index.js';
 import type { WatchedLogs } from '../../watch/index.js';
@@ -138,6 +138,9 @@ interface BranchChoice {
   readonly nowMs: number;
 }
 
+/** As `nowMs`: every replaced store that has added no segment since counts as stopped. */
+export const afterSilence = Number.POSITIVE_INFINITY;
+
 /**
  * The branch with this name, or else the only one that was in use at `atMs`.
  * Throws THEMIS_ARCHIVE_AMBIGUOUS and THEMIS_CONFIG_INVALID.
@@ -171,17 +174,27 @@ export function chooseBranch(all: readonly Branch[], { atMs, name, nowMs }: Bran
     });
   const rivals = rivalsBeside(replaced);
   if (rivals.length > 1) {
-    const afterSilence = retiredAmong(all, Number.POSITIVE_INFINITY).replaced;
     const what =
-      rivalsBeside(afterSilence).length > 1
+      rivalsBeside(retiredAmong(all, afterSilence).replaced).length > 1
         ? 'several stores that have continued one history'
-        : 'a replaced store that may still run. If it has stopped, this ends within three minutes';
+        : 'a replaced store that may still run, or whose clock was ahead';
     throw new ThemisError('THEMIS_ARCHIVE_AMBIGUOUS', refusal(what, rivals));
   }
   // Without a rival, the time lies before all branches, or between one and its successor.
   const endMs = ({ contents }: Branch): number => contents.head?.header.timeMs ?? 0;
   const latest = begun.toSorted((a, b) => endMs(b) - endMs(a));
   return rivals[0] ?? latest[0] ?? used[0] ?? branches[0] ?? main;
+}
+
+/** The THEMIS_ARCHIVE_AMBIGUOUS of `chooseBranch`; null if it chooses. */
+export function ambiguityOf(all: readonly Branch[], choice: BranchChoice): ThemisError | null {
+  try {
+    chooseBranch(all, choice);
+    return null;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_ARCHIVE_AMBIGUOUS')) return error;
+    throw error;
+  }
 }
 
 function unfinishedText({ archive, contents: { head } }: Branch): string {

@@ -20,6 +20,7 @@ import {
   usageError,
 } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
+import { pause } from '../../../runtime/io/index.js';
 import { userRange } from '../../../storage/state/index.js';
 import {
   type BackupReport,
@@ -72,7 +73,7 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
   const [isDryRun, allowsGap] = [settings.isOn('dryRun'), settings.isOn('allowGap')];
   const readsOnce = range === null && endpointsOf(context) === null && !settings.isOn('skipLost');
   return withArchive(context, async (archive) => {
-    const choice = { atMs, range, branch, allowsGap, readsOnce };
+    const choice = { atMs, range, branch, allowsGap, readsOnce, wait: notedWait(context) };
     const chosen = new Deferred<RestorePoint>();
     const answer = await run.shown(async (options, onReplay) => {
       // This reads and sorts the log, which may take as long as the copy.
@@ -100,6 +101,17 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
       text: `${text}, as of ${moment}${from}`,
     };
   });
+}
+
+function notedWait({ terminal, environment }: CommandContext): (ms: number) => Promise<void> {
+  let isNoted = false;
+  return (ms) => {
+    const why = 'a replaced store has not closed the archive';
+    if (!isNoted)
+      terminal.note(`note: ${why}; waiting until it is overdue, unless you give --branch\n`);
+    isNoted = true;
+    return pause(environment.timers, ms);
+  };
 }
 
 function workFor(

@@ -1,9 +1,10 @@
 /** themis archive status and verify. */
 import { plural, usageError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
-import { keepProcessAlive, nodeClock } from '../../../runtime/io/index.js';
+import { keepProcessAlive } from '../../../runtime/io/index.js';
 import {
   type ArchiveObjects,
+  afterSilence,
   branchText,
   chooseBranch,
   hasData,
@@ -40,10 +41,11 @@ export async function withArchive<T>(
   }
 }
 
+/** A check need not wait for a replaced store: if that still runs, the next check fails. */
 async function chosenBranch({ settings }: CommandContext, whole: ArchiveObjects) {
   const all = await readBranches(whole);
   const name = settings.text('branch') ?? undefined;
-  const chosen = chooseBranch(all, { atMs: null, name, nowMs: nodeClock().wallMs() });
+  const chosen = chooseBranch(all, { atMs: null, name, nowMs: afterSilence });
   return { ...chosen, others: all.filter((one) => one !== chosen && hasData(one)) };
 }
 
