@@ -1,6 +1,7 @@
 /** Restores into a cluster of nodes. */
 // real-time: it restores real files into nodes on real sockets
 
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -47,6 +48,7 @@ async function backUpShop(folder: string): Promise<number> {
   await db.backup(folder);
   const { token } = await db.lease('later');
   await db.close();
+  rmSync(db.location, { recursive: true });
   return token;
 }
 

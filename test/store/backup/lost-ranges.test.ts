@@ -116,7 +116,8 @@ async function assertNewFolder(db: Themis, root: string, earlier: string): Promi
   const restored = await open(copy);
   try {
     await assert.rejects(restored.backup(earlier), refusal);
-    await restored.backup(later);
+    // The lineage passes, and only the original keeps the copy out.
+    await assert.rejects(restored.backup(later), /that store is still running/);
   } finally {
     await restored.close();
   }

@@ -7,6 +7,7 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -63,7 +64,7 @@ function removeLines(backup: string, pattern: RegExp): void {
 
 /** Gives the file `backup` the lines that 0.4.0 wrote. */
 function asOf040(backup: string): void {
-  removeLines(backup, /^\{"(lineage|liveBytes)"/);
+  removeLines(backup, /^\{"(lineage|liveBytes|source)"/);
 }
 
 type Day = (db: Themis<string, Buffer>, day: number) => Promise<unknown>;
@@ -244,15 +245,18 @@ test('a store replaces only the backups of its own past', async () => {
   const child = await restored(tuesday, { replicas: 3, durability: 'sync' });
   for (const backup of [wednesday, shopBackup]) await assertRefused(child, backup);
   await child.put('post', randomBytes(8));
+  await blog.close();
+  renameSync(blog.location, `${blog.location}-former`);
   await child.backup(monday);
-  for (const db of [shop, blog]) await assertRefused(db, monday);
+  const former = await opened(`${blog.location}-former`);
+  for (const db of [shop, former]) await assertRefused(db, monday);
   await child.close();
   const [grandchild, sibling] = [await restored(child.location), await restored(wednesday)];
   await assertRefused(grandchild, wednesday);
   await assertRefused(sibling, monday);
   await grandchild.backup(monday);
   for (const backup of [tuesday, wednesday]) await sibling.backup(backup);
-  await Promise.all([shop, blog, grandchild, sibling].map((db) => db.close()));
+  await Promise.all([shop, former, grandchild, sibling].map((db) => db.close()));
 });
 
 test('the backup of a backup goes on after a rewrite, and after a restore', async () => {

@@ -384,6 +384,7 @@ test('a store from the archive replaces only the backups up to its restore point
       times.push(await db.step());
     }
     await db.close();
+    rmSync(at('db'), { recursive: true });
     const outcomes: unknown[] = [];
     for (const atMs of times) {
       const choice = { atMs: atMs - 1, range: null };
