@@ -31,6 +31,13 @@ export const callbackBugs: readonly PlantedBug[] = [
     ...promise('beside tx: a read that no await leads to'),
   },
   {
+    name: 'callback: outside keeps the scope of the callback',
+    file: scopes,
+    find: 'callbackContext.run(undefined, work)',
+    replace: 'work()',
+    ...promise('beside tx: a call within outside'),
+  },
+  {
     name: 'context: a repeated callback has the context of the first transaction of its tick',
     file: 'src/api/database/run-transaction.js',
     find: 'this.#caller.runInAsyncScope(this.#run, this, attempt)',

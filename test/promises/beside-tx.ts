@@ -1,15 +1,19 @@
 /** "Calls on `db` inside a callback" of docs/reference/TRANSACTIONS.md. */
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import * as assert from 'uvu/assert';
 import { type Themis, type Transaction, typed } from '../../src/index.js';
+import { KeyvThemis } from '../../src/modules/keyv/index.js';
 import { openQueue } from '../../src/modules/queue/index.js';
+import { sessionStore } from '../../src/modules/session/index.js';
 import { steady } from './forms.js';
 import {
   all,
   asAnother,
   type Check,
   chunks,
+  failure,
   gate,
   marked,
   numbered,
@@ -20,6 +24,7 @@ import {
   type Topic,
   type Trial,
   times,
+  wrong,
 } from './trial.js';
 
 const nested = 'THEMIS_TRANSACTION_NESTED';
@@ -92,6 +97,93 @@ function withContext(check: Check): Check {
 }
 
 export const besideTx: Topic = {
+  'a call within outside is no part of the transaction, and stays after an abort': async ({
+    db,
+    prefix,
+    keys: [a, b],
+  }) => {
+    const cache = db.sublevel(prefix);
+    for (const [name, way] of Object.entries(ways)) {
+      const fillCache = async () => {
+        // In the transaction, this read would conflict with the writes.
+        await cache.get(name);
+        await cache.put(name, '1');
+        await setImmediate();
+        await cache.update(name, (count) => `${Number(count) + 1}`);
+        return cache.transaction((tx) => tx.increment(name));
+      };
+      let runs = 0;
+      const filled = db.transaction(async (tx) => {
+        runs++;
+        await tx.put(a, name);
+        return way(() => db.outside(fillCache), tx, b);
+      });
+      assert.equal([await filled, runs, await db.get(a)], [3, 1, name], name);
+    }
+    const aborted = db.transaction(async (tx) => {
+      await tx.put(a, 'aborted');
+      assert.is.not(await db.outside(() => db.get(a)), 'aborted');
+      await cache.outside(() => cache.put('kept', 'v'));
+      throw failure('MINE');
+    });
+    await refused('MINE', aborted);
+    assert.is(await cache.get('kept'), 'v');
+    assert.is.not(await db.get(a), 'aborted');
+  },
+
+  'outside ends with its function, and keeps the guard of a transaction within it': async ({
+    db,
+    keys: [a, b],
+  }) => {
+    const after = db.transaction(async () => {
+      await db.outside(() => db.put(a, 'v'));
+      await db.put(b, 'v');
+    });
+    await refused(nested, after);
+    await refused(nested, () => db.outside(() => db.transaction(() => db.put(b, 'v'))));
+    await refused('THEMIS_CONFIG_INVALID', () => db.outside(wrong(Promise.resolve())));
+    assert.equal(await db.getMany([a, b]), ['v', undefined]);
+  },
+
+  'a write within outside parks no saga whose step fails': async ({ db, prefix, keys: [a] }) => {
+    db.registerSaga(prefix, {
+      steps: [
+        {
+          name: 'book',
+          run: () => db.outside(() => db.put(a, 'v')).then(() => Promise.reject(failure('NO'))),
+          compensate: ({ transaction }) => transaction((tx) => tx.del(a)),
+        },
+      ],
+    });
+    await refused('THEMIS_SAGA_COMPENSATED', db.saga(prefix, null, { id: prefix }));
+    assert.is(await db.get(a), 'v');
+  },
+
+  'the adapters of Keyv and of sessions work in a callback': async ({ db, prefix, keys: [a] }) => {
+    const cache = new KeyvThemis(db, { name: `${prefix}cache` });
+    const sessions = sessionStore(db, { name: `${prefix}sessions` });
+    let runs = 0;
+    await db.transaction(async (tx) => {
+      await tx.put(a, `${++runs}`);
+      await all<unknown>([cache.get('k'), cache.getMany(['k']), cache.has('k')]);
+      await cache.hasMany(['k']);
+      for await (const entry of cache.iterator()) assert.unreachable(`${entry}`);
+      await cache.set('k', 'old');
+      await cache.delete('k');
+      await cache.clear();
+      await cache.setMany([{ key: 'k', value: 'new' }]);
+      await all([promisify(sessions.get)('ada'), promisify(sessions.length)()]);
+      for (const write of [sessions.set, sessions.touch]) {
+        await promisify((done: (error: unknown) => void) => write('ada', { visits: 1 }, done))();
+      }
+      await promisify((done: (error: unknown) => void) => sessions.destroy('bob', done))();
+    });
+    assert.equal(
+      [await db.get(a), await cache.get('k'), await promisify(sessions.get)('ada')],
+      ['1', 'new', { visits: 1 }],
+    );
+  },
+
   'every write is refused, and fails the transaction': async (trial) => {
     const { db, keys, range } = trial;
     const [a, b] = keys;

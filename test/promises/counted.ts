@@ -60,7 +60,7 @@ const others = `
   open close sublevel snapshot watch lease saga registerSaga attachResource detachResource defer
   deferAsync prefixKey keyEncoding valueEncoding approximateSize compactRange contents devices
   addDevice replaceDevice removeDevice repair scrub takeSnapshot backup health events info metrics
-  slo usage traffic capacity collection dropCollection constructor`;
+  slo usage traffic capacity collection dropCollection outside constructor`;
 
 async function counts(db: Themis): Promise<[letter: string, calls: number][]> {
   const { latency_slos } = await db.slo();

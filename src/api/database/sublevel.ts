@@ -38,6 +38,7 @@ import {
   ownOptions,
   type PutStreamOptions,
   type RunningCalls,
+  runOutside,
   type StreamOptions,
   shown,
   versionOfWrite,
@@ -68,6 +69,7 @@ import type { Watch } from './watch.js';
 /** Methods of sublevels beyond abstract-level's; `Themis` documents them. */
 export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V> {
   count(options?: CountOptions<K>): Promise<number>;
+  outside<T>(work: () => T): T;
   /** `tx` has the prefix and the encodings of the sublevel; `tx.in` reaches any other level. */
   transaction<T>(
     callback: (tx: Transaction<K, V>) => Promise<T> | T,
@@ -246,6 +248,10 @@ export class ThemisSublevel<Parent, K, V>
   override snapshot(options?: object): AbstractSnapshot {
     this.#skipOpen();
     return super.snapshot(options);
+  }
+
+  outside<T>(work: () => T): T {
+    return runOutside(work);
   }
 
   count(options?: CountOptions<K>): Promise<number> {

@@ -38,7 +38,7 @@ const passingOn = {
   },
 };
 
-const callbackContext = new AsyncLocalStorage<CallbackScope>();
+const callbackContext = new AsyncLocalStorage<CallbackScope | undefined>();
 const awaiting = new AwaitingOwners<CallbackScope>();
 let current: CallbackScope | null = null;
 
@@ -86,6 +86,11 @@ export function inheritedScope(transactions: Transactions): CallbackScope | null
 export function inContextOf<T>(caller: CallerContext, work: () => T): T {
   const scope = callbackContext.getStore();
   return caller.runInAsyncScope(scope ? () => callbackContext.run(scope, work) : work);
+}
+
+/** Runs `work` without the context of any callback, so its calls are neither own nor inherited. */
+export function withoutScope<T>(work: () => T): T {
+  return callbackContext.run(undefined, work);
 }
 
 /** The writes of a run, as the calls beside `tx` use them. */

@@ -8,7 +8,8 @@
  *   inherited  the store answers it, and the callback   takes effect; the transaction fails once
  *              runs again unless the attempt agrees     such writes have spoiled two of its runs
  *
- * An inherited call may be another request's, so it is never refused or delayed.
+ * An inherited call may be another request's, so it is never refused or delayed. A call within
+ * `db.outside` is neither own nor inherited.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
@@ -19,19 +20,26 @@ import {
   spanOf,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type CallbackScope, inheritedScope, ownScope } from './callback-scopes.js';
+import { shown } from './call-options.js';
+import { type CallbackScope, inheritedScope, ownScope, withoutScope } from './callback-scopes.js';
 import { quotedKey } from './key-text.js';
 import { whenStored } from './stored-reads.js';
 
 type WrittenKeys = readonly { readonly key: Uint8Array }[] | KeyRange;
 
-const writeObserver = new AsyncLocalStorage<() => void>();
+const writeObserver = new AsyncLocalStorage<(() => void) | undefined>();
 
 /** For the steps of sagas: calls `onWrite` at the start of each write in the context of `call`. */
 export async function observeWrites<T>(onWrite: () => void, call: () => Promise<T>): Promise<T> {
   return writeObserver.run(onWrite, call);
+}
+
+/** `db.outside`. Throws THEMIS_CONFIG_INVALID. */
+export function runOutside<T>(work: () => T): T {
+  if (typeof work !== 'function') throw invalid(`outside takes a function, not ${shown(work)}.`);
+  return withoutScope(() => writeObserver.run(undefined, work));
 }
 
 /** The open scope of this store whose own call is running. */
@@ -57,7 +65,8 @@ function refuseWrite(scope: CallbackScope, written: WrittenKeys): never {
     `The callback of a transaction ${what} through the database. That is refused, and so ` +
     'is the transaction. Use tx, or tx.in(…) for a sublevel, a collection or a queue, ' +
     'and pass tx to helper functions. An update that writes further keys must become a ' +
-    'transaction. Open collections before the transaction.';
+    'transaction. Open collections before the transaction. Put a write that may outlast an ' +
+    'abort, such as to a cache, into db.outside(…).';
   const error = new ThemisError('THEMIS_TRANSACTION_NESTED', message);
   scope.writes.refuse(error);
   throw error;

@@ -1,10 +1,14 @@
-/** Keyv's entries, in one sublevel with the keys `[namespace, key]`. */
+/**
+ * Keyv's entries, in one sublevel with the keys `[namespace, key]`. No call joins a transaction:
+ * the write after a miss would conflict with the read of that miss.
+ */
 import { EventEmitter } from 'node:events';
 import type { SublevelOf } from '../../api/database/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { type AnyDatabase, cborEncoding, checkName, optionsAmong } from '../common/index.js';
 
 type EntryKey = [namespace: string, key: string];
+type CacheEntries = SublevelOf<unknown, EntryKey, unknown>;
 
 /** 69 years; a longer TTL is left to Keyv, which checks it at each read. */
 const ttlMsMax = 2 ** 41;
@@ -18,7 +22,7 @@ const ttlMsMax = 2 ** 41;
 export class KeyvThemis extends EventEmitter {
   /** Keyv offers `iterator` only for the dialects that it knows. */
   readonly opts = { dialect: 'etcd', url: '' };
-  readonly #entries: SublevelOf<unknown, EntryKey, unknown>;
+  readonly #entries: CacheEntries;
   #namespace: string | undefined;
   /** The listeners of `error` when the namespace was last set. Each Keyv adds one. */
   #listeners = 0;
@@ -62,24 +66,25 @@ export class KeyvThemis extends EventEmitter {
   }
 
   get<Value>(key: string): Promise<Value | undefined> {
-    return this.#entries.get(this.#keyOf(key)) as Promise<Value | undefined>;
+    return this.#use((entries) => entries.get(this.#keyOf(key)) as Promise<Value | undefined>);
   }
 
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
-    return this.#entries.getMany(keys.map(this.#keyOf)) as Promise<(Value | undefined)[]>;
+    const values = this.#use((entries) => entries.getMany(keys.map(this.#keyOf)));
+    return values as Promise<(Value | undefined)[]>;
   }
 
   has(key: string): Promise<boolean> {
-    return this.#entries.has(this.#keyOf(key));
+    return this.#use((entries) => entries.has(this.#keyOf(key)));
   }
 
   hasMany(keys: string[]): Promise<boolean[]> {
-    return this.#entries.hasMany(keys.map(this.#keyOf));
+    return this.#use((entries) => entries.hasMany(keys.map(this.#keyOf)));
   }
 
   set(key: string, value: unknown, ttl?: number): Promise<void> {
     const ttlMs = typeof ttl === 'number' && ttl <= ttlMsMax ? Math.max(ttl, 1) : undefined;
-    return this.#entries.put(this.#keyOf(key), value, { ttlMs });
+    return this.#use((entries) => entries.put(this.#keyOf(key), value, { ttlMs }));
   }
 
   /**
@@ -101,21 +106,28 @@ export class KeyvThemis extends EventEmitter {
   async delete(key: string): Promise<boolean> {
     // Not a transaction, which a later `set` could overtake.
     const own = this.#keyOf(key);
-    const [existed] = await Promise.all([this.#entries.has(own), this.#entries.del(own)]);
+    const [existed] = await this.#use((entries) =>
+      Promise.all([entries.has(own), entries.del(own)]),
+    );
     return existed;
   }
 
   clear(): Promise<void> {
     if (this.#isShared) return Promise.reject(sharedAdapter());
-    return this.#entries.clear({ prefix: [this.namespace ?? ''] });
+    return this.#use((entries) => entries.clear({ prefix: [this.namespace ?? ''] }));
   }
 
   async *iterator<Value>(
     namespace = this.namespace,
   ): AsyncGenerator<[string, Awaited<Value>], void> {
-    for await (const [[, key], value] of this.#entries.iterator({ prefix: [namespace ?? ''] })) {
+    const scan = this.#use((entries) => entries.iterator({ prefix: [namespace ?? ''] }));
+    for await (const [[, key], value] of scan) {
       yield [key, value as Awaited<Value>];
     }
+  }
+
+  #use<T>(call: (entries: CacheEntries) => T): T {
+    return this.#entries.outside(() => call(this.#entries));
   }
 
   readonly #keyOf = (key: string): EntryKey => {

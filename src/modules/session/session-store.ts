@@ -168,7 +168,18 @@ function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
     }
   }
 
-  return { use, write, touch, end, each };
+  /** A session belongs to its request, and not to a transaction that the request runs. */
+  function outside<Args extends unknown[], T>(call: (...args: Args) => T): (...args: Args) => T {
+    return (...args) => sessions.outside(() => call(...args));
+  }
+
+  return {
+    use: outside(use),
+    write: outside(write),
+    touch: outside(touch),
+    end: outside(end),
+    each: outside(each),
+  };
 }
 
 /** By id. As JSON, because a request changes the object that it has read. */
