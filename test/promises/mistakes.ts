@@ -4,6 +4,7 @@
  */
 
 import { Blob } from 'node:buffer';
+import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import * as assert from 'uvu/assert';
@@ -52,8 +53,8 @@ const clears: readonly Row[] = [
   ['clear', [{ keys: ['a'] }], /keys is/],
   ['clear', [{ tenant: 7 }], /no option tenant/],
   ['clear', [{ prefix: 'a', tenant: 7 }], /no option tenant/],
-  ['clear', [{ gte: 'a', dryRun: true }], /count tells/],
-  ['clear', [{ gte: 'a', filter: () => false }], /del or batch/],
+  ['clear', [{ gte: 'a', dryRun: true }], /no option dryRun/],
+  ['clear', [{ gte: 'a', filter: () => false }], /no option filter/],
   ['clear', [{ key: 'a' }], /del or batch/],
   ['clear', [{ sublevel: undefined }], /sublevel is undefined/],
   ['clear', [{ limit: undefined }], /limit is undefined/],
@@ -63,7 +64,7 @@ const clears: readonly Row[] = [
   ['clear', [{ prefix: 'a' }, { limit: 1 }], /one object/],
   ['clear', [{ lte: 'b', lt: 'a' }], /lt is beside lte/],
   ['clear', [{ gte: 'a', tenant: 7 }], /no option tenant/],
-  ['clear', [{ gte: 'a', olderThan: 1 }], /time into the key/],
+  ['clear', [{ gte: 'a', olderThan: 1 }], /no option olderThan/],
   ['clear', [{ gte: 'a', lease: undefined }], /takes no lease/],
   ['count', [{ tenant: 7 }], /no option tenant/],
   ['clear', [{ start: undefined }], /mean gte/],
@@ -82,15 +83,14 @@ const scans = ['iterator', 'keys', 'values', 'count'].flatMap((method): Row[] =>
   [method, [{ start: 'a' }], /mean gte/],
   [method, [{ end: 'a' }], /mean lt/],
   [method, [{ cursor: 'a' }], /mean gt/],
-  [method, [{ offset: 10 }], /previous page as gt/],
-  [method, [{ filter: () => false }], /filter its results/],
-  [method, [{ where: { a: 1 } }], /filter its results/],
+  [method, [{ offset: 10 }], /no option offset; this call takes .*prefix, gte, gt, lt, lte/],
+  [method, [{ filter: () => false }], /no option filter/],
+  [method, [{ user: 'ada' }], /no option user/],
   [method, [{ orderBy: 'desc' }], /mean reverse/],
   [method, [{ gte: 'a', lt: 'b', gt: 'ab' }], /gt is beside gte/],
   [method, [{ prefix: 'a', gte: 'a', gt: 'ab' }], /gt is beside gte/],
   [method, [{ COUNT: 10 }], /mean limit/],
   [method, [{ $gte: 'a' }], /mean gte/],
-  [method, [{ exclusiveStart: true }], /give gt/],
   [method, [Object.create({ prefix: 'b' })], /own property/],
   [method, [{ gt: {} }], /keyEncoding/],
 ]);
@@ -115,10 +115,9 @@ const ofKeys: readonly Row[] = [
     (method): Row => [method, ['a', { sublevel: undefined }], /sublevel is undefined/],
   ),
   ['put', ['a', 'v', { version: 1 }], /mean ifVersion/],
-  ['put', ['a', 'v', { upsert: false }], /ifVersion and ifAbsent/],
   ['increment', ['a', 1, { version: 1 }], /update does/],
   ['del', ['a', 7], /ifVersion: 7/],
-  ['get', ['a', { select: ['name'] }], /whole value/],
+  ['get', ['a', { select: ['name'] }], /no option select/],
   ['put', ['a', 'v', 'EX', 60], /ttlMs/],
   ['put', ['a', 'v', 60], /ttlMs/],
   ['put', ['a', 'v', () => 1], /no callback/],
@@ -130,7 +129,6 @@ const ofKeys: readonly Row[] = [
   ['put', ['a', 'v', { EX: 60 }], /milliseconds/],
   ['batch', [[put('a')], { skipDuplicates: true }], /fails the whole write/],
   ['put', ['a', 'v', { NX: true }], /mean ifAbsent/],
-  ['put', ['a', 'v', { transaction: {} }], /method of tx/],
   ['batch', [[{ ...put('a'), ifabsent: true }]], /mean ifAbsent/],
   ['batch', [[put('a')], { expires: 1 }], /mean expiresMs/],
   ['update', ['a', () => 'v', { ttl: 1 }], /mean ttlMs/],
@@ -144,6 +142,25 @@ const ofKeys: readonly Row[] = [
   ['has', ['a', 'b'], anObject],
   ['hasMany', [['a'], 'b'], anObject],
 ];
+
+const unknown = { author: 'ada' };
+
+/** Only a hook or listener makes these right. */
+const unknownToWrites = (
+  [
+    ['put', ['a', 'v', unknown]],
+    ['del', ['b', unknown]],
+    ['batch', [[put('a')], unknown]],
+    ['batch', [[{ ...put('a'), ...unknown }]]],
+    ['update', ['a', () => 'v', unknown]],
+    ['increment', ['counter', 1, unknown]],
+  ] as const
+).map(([method, args]): Row => [method, args, /no option author; this call takes .*ttlMs/]);
+
+/** No hook or listener gets these. */
+const unknownToReads = ['get', 'has', 'getEntry', 'getMany', 'hasMany'].map(
+  (method): Row => [method, [method.endsWith('Many') ? ['a'] : 'a', unknown], /no option author/],
+);
 
 const ofLevels: readonly Row[] = [
   ['watch', ['a'], anObject],
@@ -170,6 +187,7 @@ const ofLevels: readonly Row[] = [
   ['sublevel', [[]], /name of a sublevel/],
   ['sublevel', ['s', 'json'], anObject],
   ['sublevel', ['s', { ttl: 1 }], /mean ttlMs/],
+  ['sublevel', ['s', { timeToLive: 1 }], /no option timeToLive; this call takes .*ttlMs/],
 ];
 
 const ofDatabases: readonly Row[] = [
@@ -225,10 +243,37 @@ export const mistakes: Topic = {
     assert.equal(await sublevel.iterator().all(), [['a', 'old']]);
   },
 
+  'an unknown option is refused, unless a hook or listener gets it': async ({ db, prefix }) => {
+    const parent = db.sublevel(prefix);
+    const level = parent.sublevel('below');
+    const ways = [
+      (call: (level: Untyped) => unknown) => call(wrong(level)),
+      (call: (level: Untyped) => unknown) => level.transaction((tx) => call(wrong(tx))),
+    ];
+    for (const way of ways) await refusesAll([...unknownToWrites, ...unknownToReads], way);
+    assert.is(await parent.count(), 0);
+    const authors: unknown[] = [];
+    parent.on('write', ([write]: object[]) => authors.push(Reflect.get(Object(write), 'author')));
+    for (const way of ways) {
+      await refusesAll([...unknownToReads, ...scans], way);
+      for (const [method, args] of unknownToWrites) await way((one) => one[method]?.(...args));
+    }
+    assert.equal(authors, Array(ways.length * unknownToWrites.length).fill('ada'));
+  },
+
+  'the operations of a write event can be written again': async ({ db, prefix }) => {
+    const [source, copy] = [db.sublevel(`${prefix}a`), db.sublevel(`${prefix}b`)];
+    const [[operations]] = await Promise.all([once(source, 'write'), source.put('a', 'v')]);
+    await copy.batch(operations);
+    assert.is(await copy.get('a'), 'v');
+  },
+
   'a chained batch refuses them': async ({ db, keys: [a], own }) => {
     const rows: Row[] = [
       ['put', [a, 'v', { ttl: 1 }], /mean ttlMs/],
       ['put', [a, {}], /valueEncoding/],
+      ['put', [a, 'v', unknown], /no option author/],
+      ['write', [unknown], /no option author/],
       ['del', [a, { ifMatch: 1 }], /mean ifVersion/],
       ['put', [a, 'v', { ifVersion: undefined }], /ifVersion is undefined/],
       ['del', [a, 7], /ifVersion: 7/],
@@ -273,22 +318,23 @@ export const mistakes: Topic = {
   'a hook that removes itself runs once in an array of operations': async ({ db, prefix }) => {
     const level = db.sublevel(prefix);
     let runs = 0;
-    const once = (): void => {
+    const hook = (): void => {
       runs++;
-      level.hooks.prewrite.delete(once);
+      level.hooks.prewrite.delete(hook);
     };
-    level.hooks.prewrite.add(once);
+    level.hooks.prewrite.add(hook);
     await level.batch([put('a', 'v'), put('b', 'v')]);
     assert.is(runs, 1);
   },
 
   'arguments that mean no harm pass': async ({ db, prefix }) => {
     const sublevel = db.sublevel(prefix);
-    const options = { author: 'ada', sync: true, ttl: undefined };
+    const options = { author: undefined, sync: true, ttl: undefined };
     await sublevel.put('a', 'v', wrong<object>(options));
     await sublevel.put('b', 'v', wrong<object>({ ttl: 3600, ttlMs: 3_600_000 }));
     await sublevel.put('c', 'v', wrong<object>({ ifVersion: undefined, ifAbsent: true }));
     await sublevel.put('c', 'v', wrong(false));
+    assert.is(await sublevel.get('a', wrong<object>({ fillCache: false })), 'v');
     const mapped = (method: unknown) =>
       Promise.all(['a'].map(wrong<() => unknown>(method), sublevel));
     assert.equal(await mapped(sublevel.get), ['v']);

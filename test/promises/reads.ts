@@ -174,7 +174,7 @@ export const reads: Topic = {
       iterator.seek(reserved);
       return iterator.next().finally(() => iterator.close());
     };
-    await db.put(last, 'v', options);
+    await db.put(last, 'v', { keyEncoding: 'hex' });
     try {
       for (const [range, found] of [
         [{}, last],
@@ -188,7 +188,7 @@ export const reads: Topic = {
         assert.is(await db.transaction((tx) => after(tx.keys({ ...options, ...range }))), found);
       }
     } finally {
-      await db.del(last, options);
+      await db.del(last, { keyEncoding: 'hex' });
     }
   },
 

@@ -7,6 +7,7 @@ import {
   checkAmount,
   isHooked,
   levelIn,
+  optionsOf,
 } from '../level/index.js';
 import type { IncrementOptions } from './entry-methods.js';
 
@@ -40,8 +41,8 @@ export function checkIncrement(
   given: IncrementOptions | undefined,
 ): CheckedIncrement {
   checkAmount(by);
-  const options = callOptions.increment.check(given, isHooked(from as AnyLevel));
-  const level = levelIn(from, options);
+  const level = levelIn(from, optionsOf(given));
+  const options = callOptions.increment.check(given, isHooked(level));
   return { options, level, asValue: counterForm(level, options.valueEncoding) };
 }
 

@@ -6,6 +6,7 @@ import { pagesOf, reservedKeysStart } from '../../storage/state/index.js';
 import {
   type AnyLevel,
   EntryTally,
+  entryTally,
   isOptions,
   type KeyBounds,
   type KeyOptions,
@@ -43,13 +44,15 @@ export async function countKeys(
   given: object | undefined,
 ): Promise<number> {
   const options = call.check(given);
-  call.refuseUnknown(options);
   const range = { ...options, keys: false, values: false };
   for (let tries = 1; ; tries++) {
     const tally = new EntryTally();
     let count = 0;
     try {
-      const pages = pagesOf(level.iterator({ ...range, tally }), limits.skippedEntriesMax);
+      const pages = pagesOf(
+        level.iterator({ ...range, [entryTally]: tally }),
+        limits.skippedEntriesMax,
+      );
       for await (const { length } of pages) count += length;
       return count + tally.unreturned;
     } catch (error) {

@@ -330,7 +330,11 @@ export class Transaction<K = string, V = string> {
 
   #get(key: K, options: AbstractGetOptions<K, V> | undefined): Promise<V | undefined> {
     const near = this.#near(key, options);
-    return near === far ? this.#level.get(key, this.#with(options)) : Promise.resolve(near);
+    if (near !== far) return Promise.resolve(near);
+    // An update or increment also has the options of its write, which a read would refuse.
+    const { keyEncoding, valueEncoding, signal, sublevel } = optionsOf<NearOptions>(options);
+    const own = { keyEncoding, valueEncoding, signal, ...(sublevel !== undefined && { sublevel }) };
+    return this.#level.get(key, this.#with(own as AbstractGetOptions<K, V>));
   }
 
   #getMany(keys: K[], options?: AbstractGetManyOptions<K, V>): Promise<(V | undefined)[]> {

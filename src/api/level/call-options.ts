@@ -1,6 +1,7 @@
 /**
- * Checks a caller's options against a row of call-table.ts. A name that Themis recognizes as a
- * mistake is refused, also where a hook would receive it.
+ * Checks a caller's options against a row of call-table.ts. An unknown name is refused, unless a
+ * hook or listener receives it. A name that resembles an option is refused even then, so that a
+ * listener for metrics does not turn `ttl` into a value that never expires.
  */
 import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
@@ -23,21 +24,17 @@ export interface CallRow {
   readonly passes?: readonly string[];
   /** Options of other methods, which this method cannot honour, each with advice. */
   readonly refuses?: Readonly<Record<string, string>>;
-  /** Options of other libraries that have no counterpart, in lower case, each with advice. */
-  readonly foreign?: Readonly<Record<string, string>>;
-  /** Unknown names pass: Level hands them to hooks, listeners and subclasses. */
-  readonly passesUnknown?: boolean;
   /** `keys.map(db.get, db)` passes an index in place of the options. */
   readonly ignoresIndex?: boolean;
-  /** Only `undefined` stands for no options, and a near miss is refused whatever its value. */
+  /** Only `undefined` stands for no options, and an unknown name is refused whatever its value. */
   readonly isStrict?: boolean;
 }
 
 type NameRule =
-  | { readonly kind: 'free' | 'guard' | 'unknown' }
+  | { readonly kind: 'free' | 'guard' }
   | { readonly kind: 'value'; readonly rule: ValueRule }
   | { readonly kind: 'refused'; readonly advice: string }
-  | { readonly kind: 'miss'; readonly advice: string; readonly meant: string | null };
+  | { readonly kind: 'unknown'; readonly meant: string | null };
 
 /** Bounds the cache of one row; further unknown names are examined at each call. */
 const namesMax = 256;
@@ -70,55 +67,42 @@ export class OptionsCheck {
   /**
    * Returns the options, or an empty object for none. Throws THEMIS_CONFIG_INVALID.
    *
-   * `isHooked`: code of the application gets the options, and may use a name such as `ttl`.
+   * `isHooked`: a hook or listener of the application gets the options.
    */
   check<T extends object>(given: T | undefined, isHooked = false): Partial<T> {
     if (given === undefined) return noOptions;
     if (!isOptions(given)) return this.#absent(given);
-    const hasUnknown = this.checkFields(given, isHooked);
-    if (hasUnknown && this.#row.passesUnknown !== true) this.refuseUnknown(given);
+    this.checkFields(given, isHooked);
     return given;
   }
 
-  /** `check` for an operation of a batch, which checks its shape. True if a name is unknown. */
-  checkFields(options: object, isHooked: boolean): boolean {
-    let hasUnknown = false;
+  /** `check` for an operation of a batch, which checks its shape. */
+  checkFields(options: object, isHooked: boolean): void {
     if (typeof options === 'object' && options !== null) checkOwn(options, this.#narrowing);
     for (const name in options) {
       const rule = this.#ruleOf(name);
-      hasUnknown ||= rule.kind === 'unknown';
-      if (rule.kind === 'free' || rule.kind === 'unknown') continue;
+      if (rule.kind === 'free') continue;
       const value = (options as Record<string, unknown>)[name];
       if (rule.kind === 'guard') checkGuard(options, name);
-      else if (rule.kind === 'miss') this.#checkMiss(options, name, rule, isHooked);
+      else if (rule.kind === 'unknown') this.#checkUnknown(options, name, rule.meant, isHooked);
       else if (rule.kind === 'refused' && (isGuard(name) || (value ?? false) !== false)) {
         throw invalid(`This call takes no ${name}; ${rule.advice}.`);
       } else if (rule.kind === 'value' && value !== undefined && !rule.rule.accepts(value)) {
         throw invalid(`${name} is ${shown(value)}; give ${rule.rule.wanted}.`);
       }
     }
-    return hasUnknown;
   }
 
-  /** Throws THEMIS_CONFIG_INVALID for a name that is no option of the call. */
-  refuseUnknown(options: object): void {
-    for (const name in options) {
-      if (this.#ruleOf(name).kind !== 'unknown' || !this.#isGiven(options, name)) continue;
-      throw invalid(`There is no option ${name}; give an object such as ${this.#row.example}.`);
-    }
-  }
-
-  #checkMiss(
-    options: object,
-    name: string,
-    { advice, meant }: Extract<NameRule, { kind: 'miss' }>,
-    isHooked: boolean,
-  ): void {
+  #checkUnknown(options: object, name: string, meant: string | null, isHooked: boolean): void {
     if (!this.#isGiven(options, name)) return;
+    if (meant === null) {
+      if (isHooked) return;
+      throw invalid(`There is no option ${name}; this call takes ${this.#suggested.join(', ')}.`);
+    }
     // A wrapper may have translated the option, and passed on both.
-    if (!this.#row.isStrict && meant !== null && this.#isGiven(options, meant)) return;
+    if (!this.#row.isStrict && this.#isGiven(options, meant)) return;
     const renaming = isHooked ? ' If it is meant for a hook or listener, rename it.' : '';
-    throw invalid(`There is no option ${name}; ${advice}${renaming}`);
+    throw invalid(`There is no option ${name}; ${suggestion(name, meant)}${renaming}`);
   }
 
   #isGiven(options: object, name: string): boolean {
@@ -144,13 +128,10 @@ export class OptionsCheck {
   }
 
   #ruleOfUnknown(name: string): NameRule {
-    const { foreign = {}, refuses = {} } = this.#row;
-    const lower = name.toLowerCase();
+    const { refuses = {} } = this.#row;
     const meant = meantBy(name, this.#suggested);
-    if (Object.hasOwn(foreign, lower)) return { kind: 'miss', advice: `${foreign[lower]}.`, meant };
-    if (meant !== null) return { kind: 'miss', advice: suggestion(name, meant), meant };
-    const refused = meantBy(name, Object.keys(refuses));
-    if (refused === null) return { kind: 'unknown' };
+    const refused = meant === null ? meantBy(name, Object.keys(refuses)) : null;
+    if (refused === null) return { kind: 'unknown', meant };
     return { kind: 'refused', advice: `as for ${refused}, ${refuses[refused]}` };
   }
 }

@@ -90,46 +90,25 @@ const noConditions = refusing('put, del and batch do', ...conditions, 'lease');
 const read = {
   takes: ofReads,
   example: "{ valueEncoding: 'json' }",
-  foreign: refusing('a read gives the whole value', 'select', 'fields', 'projection'),
-  passesUnknown: true,
+  // classic-level's option.
+  passes: ['fillCache'],
   ignoresIndex: true,
 } satisfies CallRow;
 
-/** classic-level's options of iterators. */
-const besideRanges = ['highWaterMarkBytes', 'fillCache'];
-const foreignBounds = {
-  ...refusing('give gt, gte, lt or lte', 'exclusivestart', 'inclusiveend', 'range'),
-  ...refusing('give the last key of the previous page as gt', 'offset', 'skip', 'page'),
-  ...refusing('put the time into the key, and give bounds', 'olderthan', 'newerthan', 'since'),
-};
-const filters = ['filter', 'where', 'query', 'except', 'exclude', 'suffix', 'regex'];
+/** classic-level's options of iterators, and the older name that Level's test suite passes. */
+const besideRanges = ['highWaterMarkBytes', 'highWaterMark', 'fillCache'];
 
 const scan = {
   takes: ofRanges,
   example: "{ prefix: 'user:', limit: 10 }",
   passes: besideRanges,
-  foreign: {
-    ...read.foreign,
-    ...foreignBounds,
-    ...refusing('a scan gives all keys of its range, so filter its results', ...filters),
-  },
-  passesUnknown: true,
 } satisfies CallRow;
 
 const write = {
   takes: ofWrites,
   example: '{ ttlMs: 60_000 }',
-  // `sync` is classic-level's; the others are the fields of an operation.
-  passes: ['sync', 'type', 'key', 'value'],
-  foreign: {
-    ...refusing('call the method of tx', 'transaction', 'tx', 'txn', 'trx'),
-    ...refusing('update keeps the TTL of a value', 'keepttl'),
-    ...refusing('putVersioned and batchVersioned return the version', 'returnversion'),
-    ...refusing('the conditions are ifVersion and ifAbsent', 'condition', 'where', 'upsert'),
-    ...refusing('give its fields directly', 'options'),
-    ...refusing('commit takes the records of collections', 'collection'),
-  },
-  passesUnknown: true,
+  // `sync` is classic-level's. The others are fields of an operation, also of one from `write`.
+  passes: ['sync', 'type', 'key', 'value', 'encodedKey', 'encodedValue'],
 } satisfies CallRow;
 
 const clear = {
@@ -137,13 +116,7 @@ const clear = {
   example: "{ prefix: 'cache:' }",
   // abstract-level's test suite hands `custom` to a listener. Other names may be meant as filters.
   passes: ['sync', 'custom', ...besideRanges],
-  refuses: noConditions,
-  foreign: {
-    ...write.foreign,
-    ...foreignBounds,
-    ...refusing('count tells how many keys a range has', 'dryrun', 'dry', 'preview'),
-    ...refusing('clear deletes a whole range, so use del or batch', 'key', ...filters),
-  },
+  refuses: { ...noConditions, key: 'clear deletes a whole range, so use del or batch' },
   isStrict: true,
 } satisfies CallRow;
 
@@ -201,18 +174,6 @@ const rows = {
       ...refusing('give a signal', 'timeoutMs'),
       ...refusing('transaction does', 'attemptsMax', 'protocol', 'isolation'),
     },
-    foreign: {
-      ...write.foreign,
-      ...refusing('increment always keeps the TTL of a value', 'keepttl'),
-      ...refusing('give the amount as the second argument', 'by', 'amount', 'delta', 'step'),
-      ...refusing(
-        'a counter begins at 0, and commit can bound it',
-        'initial',
-        'min',
-        'max',
-        'limit',
-      ),
-    },
   },
   commit: {
     takes: named('lease', 'signal'),
@@ -235,12 +196,10 @@ const rows = {
     ...write,
     takes: { ...ofWrites, bytesMax: null },
     refuses: noConditions,
-    // It runs no hook.
-    passesUnknown: false,
   },
   clear,
   /** `clear` of a transaction. */
-  newestClear: { ...clear, refuses: { ...noSnapshot, ...noConditions } },
+  newestClear: { ...clear, refuses: { ...noSnapshot, ...clear.refuses } },
   transaction: {
     takes: ofTransactions,
     example: '{ timeoutMs: 30_000 }',
@@ -254,11 +213,12 @@ const rows = {
   },
   sublevel: {
     takes: named('keyEncoding', 'valueEncoding', 'separator', 'ttlMs'),
+    // Level's test suite passes these.
+    passes: ['passive', 'userland'],
     refuses: {
       prefix: 'give it to each call with a range, or nest a sublevel',
       ...refusing('give it to each write', 'expiresMs', ...conditions, 'lease'),
     },
-    passesUnknown: true,
     example: "{ valueEncoding: 'json' }",
     ignoresIndex: true,
   },

@@ -14,6 +14,9 @@ import type { ThemisSnapshot } from './snapshot.js';
 /** An option of `getMany`: the caller does not need the values of one point in time. */
 export const readsApart = Symbol('readsApart');
 
+/** An option of iterators: see EntryTally. */
+export const entryTally = Symbol('entryTally');
+
 export interface ReadOptions extends SignalOptions, LevelEncodings {
   readonly [readsApart]?: boolean;
   /** The transaction that reads. */
@@ -35,7 +38,7 @@ export interface ClearOptions extends GivenRange, ReadOptions, BoundCheckOption 
 }
 
 export interface IteratorOptions extends GivenRange, ReadOptions {
-  readonly tally?: EntryTally | undefined;
+  readonly [entryTally]?: EntryTally | undefined;
   readonly keys?: boolean;
   readonly values?: boolean;
   /** False: large values are not read, and are returned as undefined. Default true. */

@@ -4,7 +4,12 @@ import type { KeyRange } from '../../runtime/base/index.js';
 import { ownRange, userTargets } from '../../storage/state/index.js';
 import type { BoundCheck } from './bound-types.js';
 import { codecOf, type LevelCodec } from './codec.js';
-import type { EntryTally, IteratorOptions, ReadOptions } from './level-options.js';
+import {
+  type EntryTally,
+  entryTally,
+  type IteratorOptions,
+  type ReadOptions,
+} from './level-options.js';
 import type { AnyLevel } from './levels.js';
 import { levelRange, storedBounds } from './ranges.js';
 import { checkIteratorSignal } from './signals.js';
@@ -31,7 +36,7 @@ export interface Scan extends ReadOptions {
 
 /** Throws THEMIS_CONFIG_INVALID, and the errors of the encodings. */
 export function scanOf(level: AnyLevel, name: ScanName, given: IteratorOptions): Scan {
-  const { signal, transaction, tally, limit } = given;
+  const { signal, transaction, [entryTally]: tally, limit } = given;
   checkIteratorSignal(signal);
   const codec = codecOf(level, given);
   // `count` and the scans of `tx` are no calls of Level, so its exceptions do not apply.

@@ -168,18 +168,18 @@ function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
     }
   }
 
-  /** A session belongs to its request, and not to a transaction that the request runs. */
-  function outside<Args extends unknown[], T>(call: (...args: Args) => T): (...args: Args) => T {
-    return (...args) => sessions.outside(() => call(...args));
-  }
+  return outsideOf(sessions, { use, write, touch, end, each });
+}
 
-  return {
-    use: outside(use),
-    write: outside(write),
-    touch: outside(touch),
-    end: outside(end),
-    each: outside(each),
-  };
+/** A session belongs to its request, and not to a transaction that the request runs. */
+function outsideOf<Calls extends Record<string, (...args: never[]) => unknown>>(
+  level: { outside(work: () => unknown): unknown },
+  calls: Calls,
+): Calls {
+  const wrapped = Object.entries(calls).map(([name, call]) => {
+    return [name, (...args: never[]) => level.outside(() => call(...args))];
+  });
+  return Object.fromEntries(wrapped);
 }
 
 /** By id. As JSON, because a request changes the object that it has read. */
