@@ -86,6 +86,7 @@ export {
   type IndexDefinition,
   type IndexProgress,
   type KeyFields,
+  type KeyPartType,
   type Migration,
   type MigrationProgress,
   type PageOptions,

@@ -245,9 +245,6 @@ export const collectionPages: Topic = {
     }
     await refused(invalid, tasks.watch({ gte: key }).next());
     assert.is(await tasks.count(), 2);
-    await tasks.put(task(3, { due: wrong<Date>(true) }));
-    assert.equal(ids(await tasks.by('byDue').page({ prefix: ['ada', wrong<Date>(true)] })), [3]);
-    await refused(invalid, tasks.by('byDue').page({ ...ada, gte: ['ada', wrong<Date>(true)] }));
   },
 
   'the check of types adds no reads to a transaction': marked(

@@ -16,6 +16,7 @@ import { durability } from './durability.js';
 import { erasure } from './erasure.js';
 import { expiry } from './expiry.js';
 import { explanations } from './explanations.js';
+import { fieldTypes } from './field-types.js';
 import { increments } from './increments.js';
 import { isolation } from './isolation.js';
 import { leases } from './leases.js';
@@ -50,6 +51,7 @@ const sideBySide = [
   'options',
   'mistakes',
   'collections',
+  'field types',
   'record writes',
   'migrations',
   'pages',
@@ -90,6 +92,7 @@ export const topics = Object.entries({
   patterns,
   retention,
   collections,
+  'field types': fieldTypes,
   'record writes': recordWrites,
   migrations,
   pages: collectionPages,

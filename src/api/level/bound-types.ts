@@ -12,9 +12,17 @@ import type { StoreCursor } from '../../storage/state/index.js';
 import { type AnyLevel, prefixOf, rootOf } from './levels.js';
 import { decodeTuple, encodeTuple, type NullOrder, tuplesWithNext } from './tuple-keys.js';
 
-const typeNames = ['string', 'number', 'bigint', 'boolean', 'bytes', 'date', 'null'] as const;
+export const partTypes = [
+  'string',
+  'number',
+  'bigint',
+  'boolean',
+  'bytes',
+  'date',
+  'null',
+] as const;
 
-export type PartType = (typeof typeNames)[number];
+export type PartType = (typeof partTypes)[number];
 
 /** A number from 0 to 6 for the type of a valid element of a tuple. */
 function typeNumber(part: unknown): number {
@@ -27,7 +35,7 @@ function typeNumber(part: unknown): number {
 }
 
 export function partType(part: unknown): PartType {
-  return typeNames[typeNumber(part)] as PartType;
+  return partTypes[typeNumber(part)] as PartType;
 }
 
 /** The empty string is a field of a form that was left blank. */
@@ -46,7 +54,7 @@ function isScalar(part: unknown): boolean {
 }
 
 /** A number from 0 to 7. The check of an element also holds for the others of its kind. */
-export function kindNumber(part: unknown): number {
+function kindNumber(part: unknown): number {
   if (typeof part === 'string') return isScalar(part) ? 7 : 0;
   return typeNumber(part);
 }
@@ -98,7 +106,7 @@ const scalarSpans = [
 ] as const;
 
 /** For each other type, the first stored tuple that has a rival of `part` after `head`. */
-export async function rivalsOf(
+async function rivalsOf(
   stored: StoredTuples,
   head: readonly unknown[],
   part: unknown,
@@ -121,7 +129,7 @@ type TupleRange = {
 };
 
 /** The rival that a range selects, unless the range continues a scan from a stored key. */
-export async function selectedRival(
+async function selectedRival(
   { prefix, nulls, firstKey }: StoredTuples,
   range: TupleRange,
   rivals: readonly unknown[][],

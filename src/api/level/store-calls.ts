@@ -139,11 +139,11 @@ export class StoreCalls {
       attempt?.iterate(range) ??
       comparedCursor(this.#comparingScope(scan), range, store.iterate(range, version));
     if (boundCheck === undefined) return cursor;
-    return cursorAfter(checkBounds(boundCheck, this.keysAt(version), attempt), cursor);
+    return cursorAfter(checkBounds(boundCheck, this.#keysAt(version), attempt), cursor);
   }
 
   /** Scans of the committed keys, which join no transaction. */
-  keysAt(version: number | undefined): Pick<AttemptReads, 'iterate'> {
+  #keysAt(version: number | undefined): Pick<AttemptReads, 'iterate'> {
     return { iterate: (range) => this.store.iterate(range, version) };
   }
 
@@ -188,7 +188,7 @@ export class StoreCalls {
     const clear = (sending: BeforeSend): Promise<void> => {
       const version = snapshot?.versionIn(store);
       if (boundCheck === undefined) return store.clear(range, most, version, sending);
-      return clearAfter(boundCheck, store, this.keysAt(version), range, (confirm) =>
+      return clearAfter(boundCheck, store, this.#keysAt(version), range, (confirm) =>
         store.clear(range, most, version, () => {
           confirm();
           sending();

@@ -51,6 +51,11 @@ export interface StoredDefinition {
   readonly indexes: readonly StoredIndex[];
   /** Absent without migrations and computed fields. */
   readonly shape?: StoredShape | undefined;
+  /**
+   * The types that the fields of the key and the indexes have had (field-types.ts). Absent if an
+   * earlier release has written the definition; the next writer that opens it scans the records.
+   */
+  readonly types?: Readonly<Record<string, readonly string[]>> | undefined;
   /** Present while the collection is being dropped. Tells that drop from a later one. */
   readonly dropId?: string | undefined;
 }
@@ -109,7 +114,16 @@ export function parsedDefinition(bytes: Buffer): StoredDefinition {
 }
 
 export function newDefinition(key: readonly string[]): Omit<StoredDefinition, 'format'> {
-  return { id: randomUUID(), key, indexes: [] };
+  return { id: randomUUID(), key, indexes: [], types: {} };
+}
+
+/** The fields of the key and of the indexes that writes keep. */
+export function sortedFields({
+  key,
+  indexes,
+}: Pick<StoredDefinition, 'key' | 'indexes'>): string[] {
+  const ofIndexes = indexes.flatMap(({ fields, state }) => (state === 'dropping' ? [] : fields));
+  return [...new Set([...key, ...ofIndexes])];
 }
 
 /**
@@ -211,12 +225,25 @@ export function putDefinition(
   layout: CollectionLayout,
   given: Omit<StoredDefinition, 'format'>,
 ): Promise<void> {
-  const { id, secret = randomUUID(), key, indexes, dropId } = given;
+  const { secret = randomUUID() } = given;
+  return tx.put(layout.definitionKey, encodedDefinition({ ...given, secret }), asBuffers);
+}
+
+export function encodedDefinition(given: Omit<StoredDefinition, 'format'>): Buffer {
+  const { id, secret, key, indexes, dropId } = given;
   const { revision, computed } = shapeIn(given);
   const shape = revision > 0 || computed.length > 0 ? given.shape : undefined;
+  const types = typesAmong(given, sortedFields(given));
   const format = formatFor({ key, indexes, shape, dropId });
-  const definition: StoredDefinition = { format, id, secret, key, indexes, shape, dropId };
-  return tx.put(layout.definitionKey, Buffer.from(JSON.stringify(definition)), asBuffers);
+  const definition: StoredDefinition = { format, id, secret, key, indexes, shape, types, dropId };
+  return Buffer.from(JSON.stringify(definition));
+}
+
+export function typesAmong(
+  { types }: Pick<StoredDefinition, 'types'>,
+  fields: readonly string[],
+): StoredDefinition['types'] {
+  return types && Object.fromEntries(Object.entries(types).filter(([one]) => fields.includes(one)));
 }
 
 /** The passes that are running or were interrupted, as words. */

@@ -6,6 +6,7 @@
 export { openCollection } from './collection.js';
 export { readDefinitions, unfinishedPasses } from './definition.js';
 export { fieldValues, mapElements, mapField } from './field-paths.js';
+export { sortedType, storedTypes } from './field-types.js';
 export { findCollections, placeOf, prefixOfApplication, recordJson } from './inspect.js';
 export { checkStorable, keyParts, keyText } from './layout.js';
 export { listCollections } from './listing.js';
@@ -20,6 +21,7 @@ export type {
   IndexDefinition,
   IndexProgress,
   KeyFields,
+  KeyPartType,
   Migration,
   MigrationProgress,
   PageOptions,

@@ -98,13 +98,21 @@ export class CollectionLayout {
   /** Orders the writes whose keys are not known yet. It is never stored. */
   readonly groupKey: Buffer;
   readonly shape: RecordShape;
+  /** The option `types`. */
+  readonly declaredTypes: ReadonlyMap<string, readonly string[]>;
   /** Leads from entries to their records. */
   readonly join: StampedJoin;
   readonly #prefixes = new Map<string, Buffer>();
 
-  constructor(name: string, key: readonly string[], shape = new RecordShape()) {
+  constructor(
+    name: string,
+    key: readonly string[],
+    shape = new RecordShape(),
+    declaredTypes = new Map<string, readonly string[]>(),
+  ) {
     this.shape = shape;
     this.groupKey = unpooled(`!$${name}$`);
+    this.declaredTypes = declaredTypes;
     this.name = name;
     this.key = key;
     this.definitionKey = unpooled(definitionsPrefix + name);

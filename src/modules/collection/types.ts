@@ -82,6 +82,9 @@ export type PartsOf<T, Fields, Empty = never> = Fields extends { readonly fields
   ? PartsOf<T, Listed, 'nulls' extends keyof Fields ? null : never>
   : { readonly [At in keyof Fields]: PartOf<ValueAtPath<T, Fields[At]>> | Empty };
 
+/** A type that a field of a key or an index can have. */
+export type KeyPartType = 'string' | 'number' | 'bigint' | 'boolean' | 'date' | 'bytes';
+
 export interface IndexProgress {
   readonly index: string;
   /** Records that the build has passed, also before an interruption. */
@@ -124,6 +127,11 @@ export interface CollectionOptions<T, Key, Indexes, Input, Computed = unknown>
   readonly key: Key;
   /** Indexes by name. The store keeps one that is left out here, until `dropIndex`. */
   readonly indexes?: Indexes;
+  /**
+   * The types that a field of the key or an index accepts, beside those that it has had. Without
+   * this, a field keeps the type of its first value.
+   */
+  readonly types?: Readonly<Record<string, readonly KeyPartType[]>>;
   /** Fields that every write sets. The schema and the functions get the record without them. */
   readonly computed?: ComputedFields<T, Computed>;
   /** Changes of the stored records, numbered from 1 without gaps. Each record gets each once. */

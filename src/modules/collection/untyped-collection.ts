@@ -8,7 +8,6 @@ import { needsNoHistory, type SignalOptions, storedParts } from '../../api/level
 import { assert, invalid, latin1, messageOf } from '../../runtime/base/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import { cborEncoding, checkName, optionsAmong, wholeNumber } from '../common/index.js';
-import { tuplesIn } from './bound-types.js';
 import { type CheckOptions, checkCollection, type IndexCheck } from './check.js';
 import {
   type ByteDatabase,
@@ -201,8 +200,10 @@ export class UntypedCollection {
     head: readonly unknown[],
     like: unknown,
   ): Promise<unknown> {
-    const stored = tuplesIn(this.#db, this.sorting(index), { signal: this.#signal });
-    return (await storedParts(stored, head, like))?.[head.length];
+    const options = { ...asBuffers, limit: 1, signal: this.#signal };
+    const firstKey = async (gte: Buffer, lt: Buffer) =>
+      (await this.#db.keys({ ...options, gte, lt }).all())[0];
+    return (await storedParts({ ...this.sorting(index), firstKey }, head, like))?.[head.length];
   }
 
   /** The records of a range, at one point in time. */

@@ -11,6 +11,7 @@ import {
   type StoredIndex,
   type StoredShape,
   shapeIn,
+  typesAmong,
 } from './definition.js';
 import { isPath } from './field-paths.js';
 import { type CollectionLayout, type Fields, type IndexShape, lacksMigration } from './layout.js';
@@ -50,8 +51,11 @@ export function planUpgrade(
   if (indexes.filter(({ state }) => state !== 'dropping').length > indexesMax)
     throw invalid(`${layout.name} would have more than ${indexesMax} indexes; drop some.`);
   const migrates = !wanted.keepsShape && shape.migrated < layout.shape.revision;
+  const base = found ?? newDefinition(layout.key);
+  // A new function rewrites every record, and its results give the types. It keeps the keys.
+  const types = shape.oldest > stored.oldest ? typesAmong(base, layout.key) : base.types;
   return {
-    definition: { ...(found ?? newDefinition(layout.key)), indexes, shape },
+    definition: { ...base, indexes, shape, types },
     named,
     builds: named.filter(({ state }) => state === 'building'),
     migrates,

@@ -10,6 +10,7 @@
  * Each commit reads the definition, and each record carries its revision. So any number of
  * processes may take part or be killed, and no record is migrated twice.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { readExpiry } from '../../api/database/index.js';
 import type { SignalOptions } from '../../api/level/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
@@ -41,6 +42,7 @@ import {
 import { rehearse } from './rehearsal.js';
 import { RehearsedResults } from './rehearsed-results.js';
 import { checkSample } from './sample.js';
+import { withScannedTypes } from './stored-records.js';
 import type { IndexProgress, MigrationProgress, StandardSchema } from './types.js';
 import { planUpgrade, type UpgradePlan, type WantedDefinition } from './upgrade-plan.js';
 import { addEntries, nameOfKey, type RecordChange, writeChanges } from './writes.js';
@@ -99,18 +101,31 @@ export class CollectionUpgrade {
       found = await this.#transact((tx) => readDefinition(tx, layout));
       plan = planUpgrade(layout, found, options);
     }
-    // A process that may only read leaves the drops and the secret to the next writer.
+    // A process that may only read leaves the drops, the secret and the types to the next writer.
     const refusals = ['THEMIS_READ_ONLY', 'THEMIS_PERMISSION_DENIED', 'THEMIS_DISK_FULL'];
     await unlessRejected(this.#finishIndexDrops(found), ...refusals);
-    if (found.secret === undefined) await unlessRejected(this.#addSecret(), ...refusals);
+    if (found.secret === undefined || found.types === undefined)
+      await unlessRejected(this.#complete(), ...refusals);
     return plan.named;
   }
 
-  /** Every put of the definition gives it a secret. The layout reads it after the commit. */
-  async #addSecret(): Promise<void> {
+  /**
+   * Completes the definition of an earlier release. The first put gives it a secret, and spares a
+   * process that may not write the scan. The layout reads the definition after each commit.
+   */
+  async #complete(): Promise<void> {
     const layout = this.#layout;
-    await this.#transact(async (tx) => putDefinition(tx, layout, await readDefinition(tx, layout)));
-    await this.#transact((tx) => readDefinition(tx, layout));
+    const read = (tx: ByteTransaction) => readDefinition(tx, layout);
+    await this.#transact(async (tx) => putDefinition(tx, layout, await read(tx)));
+    const found = await this.#transact(read);
+    const { migrated, oldest } = shapeIn(found);
+    if (found.types !== undefined || migrated < oldest) return;
+    const typed = await withScannedTypes(this.#db, layout, found, this.#options);
+    await this.#transact(async (tx) => {
+      // Another process that has changed the definition also completes it.
+      if (isDeepStrictEqual(await read(tx), found)) await putDefinition(tx, layout, typed);
+    });
+    await this.#transact(read);
   }
 
   /** A collection that is being dropped counts as missing. */
@@ -223,7 +238,10 @@ export class CollectionUpgrade {
       changes.push({ key, value, record, expiresMs: tx[readExpiry](key) });
     }
     if (changes.length > 0)
-      await writeChanges(tx, layout, changes, { isStep: true }, [...olds, definition]);
+      await writeChanges(tx, layout, changes, { isStep: true, widens: true }, [
+        ...olds,
+        definition,
+      ]);
     if (jobs.builds.length > 0) await addEntries(tx, layout, jobs.builds, current);
     return jobs;
   }

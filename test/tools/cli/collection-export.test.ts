@@ -10,7 +10,8 @@ async function withRecords(records: object[], ttlMs?: number) {
   const machine = new Machine();
   await machine.use(async (db) => {
     const indexes = { byTown: { fields: ['town'] as const } };
-    const collection = await db.collection('c', { key: ['id'], indexes });
+    const types = { id: ['string', 'number'] } as const;
+    const collection = await db.collection('c', { key: ['id'], indexes, types });
     await collection.putMany(records as never, ttlMs === undefined ? {} : { ttlMs });
   });
   const run = (line: string) => machine.run(`collection ${line} --dir d`.split(' '));

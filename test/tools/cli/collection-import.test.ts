@@ -445,7 +445,8 @@ type AnyIndex = IndexDefinition<Record<string, unknown>>;
 async function withCollection(indexes: Record<string, AnyIndex>, records: object[] = []) {
   const machine = new Machine();
   await machine.use(async (db) => {
-    await (await db.collection('c', { key: ['id'], indexes })).putMany(records as never);
+    const types = { id: ['string', 'number', 'boolean'] } as const;
+    await (await db.collection('c', { key: ['id'], indexes, types })).putMany(records as never);
   });
   return machine;
 }

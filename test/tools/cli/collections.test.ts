@@ -187,7 +187,8 @@ test('commands get, put, delete and list records by key or index', async () => {
     ['delete orders A --index byInvoice --json', 0, /true/],
     ['delete orders 1 --json', 0, /false/],
     ['check orders', 0, /byInvoice +1 +0 +0\s+byTime +2 +0 +0/],
-    ['put orders {"id":"2"}', 0],
+    ['put orders {"id":"2"}', 2, /has the type string in id/],
+    ['put orders {"id":"2"} --as-is', 0],
     ['get orders 3', 2, /numbers and strings/],
     ['get orders [3]', 0, /"id":3/],
   ]);

@@ -19,7 +19,7 @@ const indexFlag: Flag = {
 const asIsFlag: Flag = {
   key: 'asIs',
   kind: 'switch',
-  description: 'the records have all migrations and computed fields',
+  description: 'the records have all migrations and computed fields, and the right types',
 };
 
 const scanFlags: readonly Flag[] = [

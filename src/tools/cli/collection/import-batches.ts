@@ -116,7 +116,8 @@ export class ImportBatches {
   async #store(collection: UntypedCollection, records: readonly ImportedRecord[]): Promise<void> {
     let results: { replaces: boolean }[];
     try {
-      results = await collection.put(records);
+      // The import has compared the types itself, and knows which of them the user has stated.
+      results = await collection.put(records, { widens: true });
     } catch (error) {
       if (records.length === 1 || !splittingCodes.includes(String(codeOf(error)))) {
         const first = records[0] as ImportedRecord;

@@ -32,7 +32,7 @@ export async function put(context: CommandContext): Promise<Answer> {
     const isAsIs = context.settings.isOn('asIs');
     if (!isAsIs && (await collection.replaceUnmigrated(given, { ttlMs }))) return true;
     checkWritable(context, collection);
-    const [stored] = await collection.put([given], { ttlMs });
+    const [stored] = await collection.put([given], { ttlMs, widens: isAsIs });
     return stored?.replaces === true;
   });
   const text = `${replaced ? 'replaced' : 'added'} 1 record`;

@@ -3,8 +3,12 @@
  * beside the number 7 would be a second record, or an entry that no query finds.
  */
 import { partType } from '../../../api/level/index.js';
-import { fieldValues, type UntypedCollection } from '../../../modules/collection/index.js';
-import { isBytes } from '../../../runtime/base/index.js';
+import {
+  fieldValues,
+  sortedType,
+  storedTypes,
+  type UntypedCollection,
+} from '../../../modules/collection/index.js';
 import type { ImportedFields } from './input/field-types.js';
 
 export interface TypeMismatch {
@@ -74,7 +78,7 @@ export class SortedTypes {
 
   /** Has `json` after the types of the elements, if the field is a list. */
   async #sample(field: string): Promise<Set<string>> {
-    const types = new Set<string>();
+    const types = new Set(storedTypes(this.#collection.definition, field));
     const index = this.#indexes.get(field) ?? null;
     const { fields, nulls } = this.#collection.sorting(index);
     let [records, hasList] = [0, false];
@@ -100,6 +104,5 @@ const valueOfEachType = ['', 0, 0n, false, new Uint8Array(), new Date(0)];
 
 /** The collection itself refuses any other value. */
 function isSortable(value: unknown): boolean {
-  if (typeof value === 'object') return value instanceof Date || isBytes(value);
-  return value !== undefined;
+  return sortedType(value) !== null;
 }
