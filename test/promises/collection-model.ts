@@ -68,7 +68,7 @@ export async function assertIndexes(db: Themis, name: string): Promise<void> {
     byCode: sorted(records.flatMap((one) => (one.code ? [[one.code, one] as const] : []))),
     byTag: sorted(
       records.flatMap((one) =>
-        [...new Set(one.tags)].map((tag) => [tag + one.owner, one] as const),
+        one.tags.length > 0 ? [[one.tags.toSorted()[0] + one.owner, one] as const] : [],
       ),
     ),
   };
@@ -76,5 +76,9 @@ export async function assertIndexes(db: Themis, name: string): Promise<void> {
     assert.equal((await items.by(index).page(all)).records, wanted, index);
     // A page leaves out an entry without a record, and a count does not.
     assert.is(await items.by(index).count({ snapshot }), wanted.length, index);
+  }
+  for (const tag of ['t', 't0', 't1', 't2']) {
+    const tagged = records.filter(({ tags }) => tags.includes(tag));
+    assert.is(await items.by('byTag').count({ prefix: [tag], snapshot }), tagged.length, tag);
   }
 }

@@ -63,7 +63,7 @@ export const collectionPages: Topic = {
       { id: 3, contact: 'a', lines: new Set([{ sku: 's' }]) },
     ]);
     assert.equal(ids(await people.by('byMail').page()), [1, 2]);
-    assert.equal(ids(await people.by('bySku').page()), [1, 3, 1]);
+    assert.equal(ids(await people.by('bySku').page()), [1, 3]);
     await older.put({ id: 1, contact: null });
     assert.equal([await people.by('byMail').count(), await people.by('bySku').count()], [1, 1]);
   },
@@ -125,7 +125,7 @@ export const collectionPages: Topic = {
         assert.equal(ids(await tasks.by(name).page({ ...ada, ...row.bounds })), row[name]);
       }
     }
-    assert.equal(ids(await tasks.by('byDue').page(ada)), [1, 2]);
+    assert.equal(ids(await tasks.by('byDue').page(ada)), [1, 2, 3, 4, 5]);
     await tasks.put(task(3));
     await tasks.del([4]);
     assert.is(await tasks.by('last').count({ prefix: ['ada', null] }), 1);

@@ -18,6 +18,7 @@ import { expiry } from './expiry.js';
 import { explanations } from './explanations.js';
 import { fieldTypes } from './field-types.js';
 import { increments } from './increments.js';
+import { indexAnswers } from './index-answers.js';
 import { isolation } from './isolation.js';
 import { leases } from './leases.js';
 import { migrations } from './migrations.js';
@@ -52,6 +53,7 @@ const sideBySide = [
   'mistakes',
   'collections',
   'field types',
+  'indexes',
   'record writes',
   'migrations',
   'pages',
@@ -93,6 +95,7 @@ export const topics = Object.entries({
   retention,
   collections,
   'field types': fieldTypes,
+  indexes: indexAnswers,
   'record writes': recordWrites,
   migrations,
   pages: collectionPages,

@@ -6,6 +6,7 @@ import {
   type Decoded,
   type Encodings,
   entryUsage,
+  ofCluster,
   opened,
   RemoteThemis,
   type Themis,
@@ -58,6 +59,8 @@ function clientOf<K, V>(
   waitMs: number,
 ): Themis<K, V> {
   class ClusterClient extends RemoteThemis<K, V> {
+    protected readonly [ofCluster] = true;
+
     /** The nodes that were given to `connect`. */
     override get location(): string {
       return endpoints.join(',');

@@ -39,7 +39,7 @@ export {
 } from './open-watch.js';
 export { callInOrder, type KeyedWrite, ofOrderedCall, type WritePlan } from './ordered-call.js';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.js';
-export { applicationView, RemoteThemis } from './remote-themis.js';
+export { applicationView, ofCluster, RemoteThemis } from './remote-themis.js';
 export type { ProgressOptions, RepairOptions } from './repair-methods.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';

@@ -4,6 +4,9 @@ import { opened } from './open.js';
 import { sublevelStore } from './sublevel-store.js';
 import { Themis } from './themis.js';
 
+/** Marks a client of a cluster, beside which programs of the previous release may run. */
+export const ofCluster = Symbol('ofCluster');
+
 /** It declares the features that are missing over a connection. */
 export class RemoteThemis<K = string, V = string> extends Themis<K, V> {
   protected static override readonly features = {

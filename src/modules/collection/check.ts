@@ -99,7 +99,7 @@ class CollectionCheck {
 
   async #checkEntries(index: StoredIndex): Promise<Pick<IndexCheck, 'entries' | 'stale'>> {
     const counts = { entries: 0, stale: 0 };
-    for await (const page of this.#scan(this.#layout.entries(index.name))) {
+    for await (const page of this.#scan(this.#layout.entries(index))) {
       const stale = await this.#live(await this.#stale(this.#db, index, page, this.#atSnapshot));
       counts.entries += page.length;
       counts.stale += stale.length;

@@ -10,6 +10,7 @@ import { copyBytes, ThemisError } from '../../runtime/base/index.js';
 import {
   type GivenBounds,
   higher,
+  isWithin,
   lower,
   type Sorting,
   type StoredSpan,
@@ -24,6 +25,8 @@ export interface CursorQuery {
   readonly scope: StoredSpan;
   readonly reverse: boolean;
   readonly secret: string;
+  /** The prefix that seals and checksums cover. It stays when an index gets a successor. */
+  readonly namedPrefix: Buffer;
   /**
    * A collection without an `id` has given out unsealed cursors, which browsers and jobs may have
    * stored. Anyone can forge them, and so probe for the keys that a filter rejects.
@@ -54,7 +57,7 @@ export function cursorAt(query: CursorQuery, position: CursorPosition): LazyCurs
   let cursor: string | undefined;
   return () => {
     // The start of a scope determines its end.
-    cursor ??= sealed(query.secret, query.scope.gte, text).toString('base64url');
+    cursor ??= sealed(query.secret, named(query, query.scope.gte), text).toString('base64url');
     return cursor;
   };
 }
@@ -112,7 +115,7 @@ export function parseCursor(
 }
 
 function sealedPosition(query: CursorQuery, bytes: Buffer): CursorPosition | undefined {
-  const text = unsealed(query.secret, query.scope.gte, bytes);
+  const text = unsealed(query.secret, named(query, query.scope.gte), bytes);
   if (text === null) return undefined;
   const key = Buffer.concat([query.sorting.prefix, text.subarray(1)]);
   const position = positionAt(key, text.readUInt8());
@@ -123,19 +126,21 @@ function sealedPosition(query: CursorQuery, bytes: Buffer): CursorPosition | und
 function plainPosition(query: CursorQuery, span: StoredSpan, bytes: Buffer) {
   if (!query.takesPlain || bytes.length < checksumBytes) return undefined;
   const key = Buffer.concat([query.sorting.prefix, bytes.subarray(checksumBytes)]);
-  const checked = [query.scope, span].map(({ gte, lt }) => Buffer.concat([gte, lt, key]));
+  const checked = [query.scope, span].map(({ gte, lt }) =>
+    Buffer.concat([gte, lt, key].map((one) => named(query, one))),
+  );
   return [0, flags.isBackward, flags.includesKey, flags.isBackward | flags.includesKey]
     .map((bits) => positionAt(key, bits))
     .find((one) => checked.some((all) => crc32(all, flagsOf(query, one)) === bytes.readUInt32LE()));
 }
 
+function named({ sorting: { prefix }, namedPrefix }: CursorQuery, key: Buffer): Buffer {
+  return prefix === namedPrefix ? key : Buffer.concat([namedPrefix, key.subarray(prefix.length)]);
+}
+
 function positionAt(key: Buffer, bits: number): CursorPosition {
   const has = (flag: number) => (bits & flag) !== 0;
   return { key, isBackward: has(flags.isBackward), includesKey: has(flags.includesKey) };
-}
-
-function isWithin(key: Buffer, { gte, lt }: StoredSpan): boolean {
-  return key.compare(gte) >= 0 && key.compare(lt) < 0;
 }
 
 /** The part of a span that a scan from the position reads. */

@@ -12,6 +12,8 @@ import {
   definitionsPrefix,
   type IndexShape,
   lacksMigration,
+  nullOrderOf,
+  storedNameOf,
 } from './layout.js';
 import type { Revisions } from './record-shape.js';
 
@@ -21,7 +23,7 @@ export type ByteTransaction = Transaction<Buffer, Buffer>;
 export type CollectionReader = ByteDatabase | ByteTransaction;
 
 export interface StoredIndex extends IndexShape {
-  /** Tells the index from an earlier one of its name. It is random, and seals the index's cursors. */
+  /** Tells the index from an earlier one of its name. It is random, and seals the index's cursors. A successor's begins with the earlier id and `$`. */
   readonly id: string;
   /** Writes keep an index from `building` on, queries need `ready`, and neither uses `dropping`. */
   readonly state: 'building' | 'ready' | 'dropping';
@@ -34,6 +36,8 @@ export interface StoredShape extends Revisions {
   /** The defaults of each migration after `oldest`, as CBOR in base64. */
   readonly defaults: readonly string[];
   readonly computed: readonly string[];
+  /** A hash of the source of each computed field (formulas.ts). Up to 0.6.0 there were none. */
+  readonly formulas?: Readonly<Record<string, string>> | undefined;
   /** Describes the migrations up to `oldest`, by number. Absent if none were recorded. */
   readonly signatures?: Readonly<Record<number, string>> | undefined;
 }
@@ -71,7 +75,7 @@ export const indexesMax = 64;
 function formatFor({ indexes, shape, dropId }: Omit<StoredDefinition, 'format'>): number {
   if (dropId !== undefined) return 3;
   if (shape !== undefined) return 2;
-  return indexes.some(({ nulls, hasPaths }) => nulls !== undefined || hasPaths) ? 2 : 1;
+  return indexes.some((index) => nullOrderOf(index) !== undefined || index.hasPaths) ? 2 : 1;
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */
@@ -97,7 +101,8 @@ export function checkedIndexes(indexes: unknown): IndexShape[] {
     if (nulls !== undefined && nulls !== 'first' && nulls !== 'last')
       throw invalid(`nulls is ${shown(nulls)}; give 'first' or 'last'.`);
     const fields = checkedFields(listed, `The index ${name}`);
-    return { name, fields, unique, nulls, hasPaths: fields.some(isPath) || undefined };
+    const keepsEmpty = (nulls === undefined && fields.length > 1) || undefined;
+    return { name, fields, unique, nulls, keepsEmpty, hasPaths: fields.some(isPath) || undefined };
   });
 }
 
@@ -108,9 +113,38 @@ export function definitionChanged({ name }: CollectionLayout, what: string): The
 /** Throws THEMIS_FORMAT_NEWER. */
 export function parsedDefinition(bytes: Buffer): StoredDefinition {
   const definition: StoredDefinition = JSON.parse(bytes.toString());
-  if (definition.format <= newestFormat) return definition;
+  if (definition.format <= newestFormat)
+    return { ...definition, indexes: definition.indexes.map(namedIndex) };
   const message = `A collection has format ${definition.format}; upgrade Themis to use it.`;
   throw new ThemisError('THEMIS_FORMAT_NEWER', message);
+}
+
+/**
+ * An index that keeps empty fields is stored with `nulls`, so that a program of 0.6.0 writes its
+ * entries, too. That program would misread them. So in a cluster the stored name ends with `$`, and
+ * leaves the plain name to an index of 0.6.0. While both exist, this release calls that `name@0.6`.
+ */
+function storedIndex({ storedName, ...index }: StoredIndex): StoredIndex {
+  return { ...index, name: storedName ?? index.name, nulls: nullOrderOf(index) };
+}
+
+function namedIndex(index: StoredIndex, _: number, all: readonly StoredIndex[]): StoredIndex {
+  const { name: storedName, keepsEmpty } = index;
+  if (keepsEmpty)
+    return { ...index, name: storedName.replace('$', ''), storedName, nulls: undefined };
+  const hasSuccessor = all.some(
+    ({ name, state }) => name === `${storedName}$` && state !== 'dropping',
+  );
+  return hasSuccessor ? { ...index, name: `${storedName}@0.6`, storedName } : index;
+}
+
+export function isSuperseded({ storedName, keepsEmpty }: StoredIndex): boolean {
+  return storedName !== undefined && keepsEmpty === undefined;
+}
+
+/** The index of a name, and the one that it supersedes. */
+export function indexesNamed({ indexes }: StoredDefinition, name: string): StoredIndex[] {
+  return indexes.filter((index) => index.name === name || storedNameOf(index) === name);
 }
 
 export function newDefinition(key: readonly string[]): Omit<StoredDefinition, 'format'> {
@@ -174,8 +208,11 @@ export function hasIndexIn(
   return indexes.some((one) => one.id === id && one.state === state);
 }
 
-export function isReadyIn(definition: StoredDefinition, index: StoredIndex): boolean {
-  return hasIndexIn(definition, index, 'ready');
+/** An index that has gained its records with an empty field needs other bounds. */
+export function isReadyIn({ indexes }: StoredDefinition, { id, keepsEmpty }: StoredIndex): boolean {
+  return indexes.some(
+    (one) => one.id === id && one.state === 'ready' && one.keepsEmpty === keepsEmpty,
+  );
 }
 
 /** A condition under which the index is ready: that the definition is still as it was last read. */
@@ -230,7 +267,8 @@ export function putDefinition(
 }
 
 export function encodedDefinition(given: Omit<StoredDefinition, 'format'>): Buffer {
-  const { id, secret, key, indexes, dropId } = given;
+  const { id, secret, key, dropId } = given;
+  const indexes = given.indexes.map(storedIndex);
   const { revision, computed } = shapeIn(given);
   const shape = revision > 0 || computed.length > 0 ? given.shape : undefined;
   const types = typesAmong(given, sortedFields(given));

@@ -81,7 +81,7 @@ export async function dropIndex(
     const indexes = definition.indexes.map(
       (one): StoredIndex => (isOther(one) ? one : { ...one, state: 'dropping' }),
     );
-    await tx.del(layout.progressKey(index.name), asBuffers);
+    await tx.del(layout.progressKey(index), asBuffers);
     await putDefinition(tx, layout, { ...definition, indexes });
     return true;
   };
@@ -99,7 +99,7 @@ export async function dropIndex(
       { signal },
     );
   if (!(await db.transaction(mark, { signal }))) return;
-  for await (const keys of keysInSteps(db, wholeSpan(layout.entries(index.name))))
+  for await (const keys of keysInSteps(db, wholeSpan(layout.entries(index))))
     if (!(await remove(keys))) return;
   await remove([]);
 }

@@ -1,6 +1,6 @@
 /**
- * The types of the fields in a collection's key and indexes. Types sort apart, so '7' beside 7 would
- * be a second record, and a date that has become a string would leave its range.
+ * The types of the fields in a collection's key and indexes. Types sort apart, so '7' beside 7
+ * would be a second record, and a date that has become a string would leave its range.
  *
  * The definition lists the types that each field has had. A write that adds a type writes the
  * definition in its own commit, so of two first writes one conflicts, and an abort leaves no type.
@@ -24,7 +24,7 @@ import {
   type StoredDefinition,
   sortedFields,
 } from './definition.js';
-import { fieldValues, isPath, ownField } from './field-paths.js';
+import { fieldValues, isList, isPath, ownField } from './field-paths.js';
 import { asBuffers, type CollectionLayout, type Fields, invalidRecord } from './layout.js';
 import { type GivenBounds, isSamePart, rangeNames, type Sorting } from './ranges.js';
 import type { KeyPartType, QueryOptions } from './types.js';
@@ -40,6 +40,8 @@ interface FieldRule {
   readonly isOpen: boolean;
 }
 
+/** Among the stored types of a field: a record may have several entries because of it. */
+const arrayMark = 'array';
 const fieldTypes = partTypes.filter((type) => type !== 'null');
 /** A definition belongs to the layout that has parsed it. */
 const cachedRules = new WeakMap<StoredDefinition, ReadonlyMap<string, FieldRule>>();
@@ -72,16 +74,25 @@ function rulesOf(layout: CollectionLayout, definition: StoredDefinition) {
   const settled = sortedFields({ key, indexes: indexes.filter(({ state }) => state === 'ready') });
   const rules = new Map<string, FieldRule>();
   for (const field of types === undefined ? [] : sortedFields(definition)) {
-    const stored = storedTypes(definition, field);
-    const accepted = [...new Set([...stored, ...(layout.declaredTypes.get(field) ?? [])])];
+    const declared = layout.declaredTypes.get(field) ?? [];
+    const accepted = [...new Set([...storedTypes(definition, field), ...declared])];
+    const stored = marksOf(definition, field);
     rules.set(field, { field, stored, accepted, isOpen: !settled.includes(field) });
   }
   cachedRules.set(definition, rules);
   return rules;
 }
 
-export function storedTypes({ types = {} }: StoredDefinition, field: string): readonly string[] {
+function marksOf({ types = {} }: StoredDefinition, field: string): readonly string[] {
   return (ownField(types, field) as string[] | undefined) ?? [];
+}
+
+export function storedTypes(definition: StoredDefinition, field: string): string[] {
+  return marksOf(definition, field).filter((type) => type !== arrayMark);
+}
+
+export function mayHaveArray(definition: StoredDefinition, field: string): boolean {
+  return definition.types === undefined || marksOf(definition, field).includes(arrayMark);
 }
 
 /** Null for an empty value, and for one that cannot be sorted. */
@@ -120,7 +131,9 @@ function newTypeIn(record: Fields, { field, stored }: FieldRule): string | null 
   const own = sortedType(value);
   if (own !== null) return stored.includes(own) ? null : own;
   if ((value === undefined || value === null) && !isPath(field)) return null;
-  for (const one of fieldValues(record, field)) {
+  const values = fieldValues(record, field);
+  if ((isList(value) || values.length > 1) && !stored.includes(arrayMark)) return arrayMark;
+  for (const one of values) {
     const type = sortedType(one);
     if (type !== null && !stored.includes(type)) return type;
   }
@@ -128,7 +141,7 @@ function newTypeIn(record: Fields, { field, stored }: FieldRule): string | null 
 }
 
 function accepts({ accepted }: FieldRule, type: string): boolean {
-  return accepted.length === 0 || accepted.includes(type);
+  return accepted.length === 0 || type === arrayMark || accepted.includes(type);
 }
 
 function unionAdvice({ field, accepted }: FieldRule, type: string): string {
@@ -145,8 +158,8 @@ function checkGiven(layout: CollectionLayout, definition: StoredDefinition, give
     const rule = rulesOf(layout, definition).get(field);
     if (rule === undefined || accepts(rule, type)) continue;
     throw invalid(
-      `The field ${field} of ${layout.name} has the type ${rule.accepted.join(' or ')}, and a key ` +
-        `or bound for it has the type ${type}. ${unionAdvice(rule, type)}`,
+      `The field ${field} of ${layout.name} has the type ${rule.accepted.join(' or ')}, and a ` +
+        `key or bound for it has the type ${type}. ${unionAdvice(rule, type)}`,
     );
   }
 }

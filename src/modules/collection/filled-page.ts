@@ -1,6 +1,6 @@
 /**
- * Fills a page from a range in which some entries yield no record: a filter rejects the record, or
- * it has expired since the scan.
+ * Fills a page from a range in which some entries yield no record: a filter rejects the record, it
+ * is listed at another entry, or it has expired since the scan.
  *
  * A snapshot does not stop the clock, so each read judges expiries by a later time than the read
  * before. A page therefore ends by asking which of its records have expired, and drops every record

@@ -19,8 +19,8 @@ export async function deleteEntriesOf(
   keys: readonly Buffer[],
 ): Promise<void> {
   const owners = new Set(keys.map((key) => latin1(key)));
-  for (const { name } of (await readDefinition(tx, layout)).indexes) {
-    const entries = tx.iterator({ ...asBuffers, ...wholeSpan(layout.entries(name)) });
+  for (const index of (await readDefinition(tx, layout)).indexes) {
+    const entries = tx.iterator({ ...asBuffers, ...wholeSpan(layout.entries(index)) });
     for await (const [key, pointer] of entries) {
       if (isPointer(pointer) && owners.has(latin1(layout.keyAt(pointer))))
         await tx.del(key, asBuffers);

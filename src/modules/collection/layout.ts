@@ -12,7 +12,8 @@
  *   !$c$!$n                                  the progress of the migration to revision n, as JSON
  *
  * An index with `nulls` writes an empty field as the byte 00 if it sorts first, or else as FE. Such
- * an entry always ends with the key, so it never conflicts in a unique index.
+ * an entry always ends with the key, so it never conflicts in a unique index. An index without
+ * `nulls` writes FE, too, for each field but the first. `i` is the stored name (definition.ts).
  *
  * The stamp is 8 random bytes, new with each write: an entry and a record with one stamp are of one
  * commit, and have one expiry. `revision` and `oldest` (record-shape.ts) always take 16 bits.
@@ -43,10 +44,25 @@ export interface IndexShape {
   readonly name: string;
   readonly fields: readonly string[];
   readonly unique: boolean;
-  /** Undefined leaves out a record with an empty field. */
+  /** Undefined leaves out a record whose first field is empty. */
   readonly nulls?: NullOrder | undefined;
+  /** Without `nulls`, an empty later field sorts last. Up to 0.6.0 it left its record out. */
+  readonly keepsEmpty?: true | undefined;
+  /** The name in keys and in the stored definition. Default: `name`. */
+  readonly storedName?: string | undefined;
   /** A field with a dot is a path, unless the record has a field of that name. */
   readonly hasPaths?: true | undefined;
+}
+
+type IndexNames = Pick<IndexShape, 'name' | 'storedName'>;
+
+export function storedNameOf({ name, storedName = name }: IndexNames): string {
+  return storedName;
+}
+
+/** The position of an empty field in the entries. */
+export function nullOrderOf({ nulls, keepsEmpty }: IndexShape): NullOrder | undefined {
+  return keepsEmpty ? 'last' : nulls;
 }
 
 /** A record as it is stored, and as a read returns it. */
@@ -129,18 +145,19 @@ export class CollectionLayout {
     ];
   }
 
-  entries(index: string): Buffer {
-    const prefix = this.#prefixes.get(index) ?? unpooled(`!$${this.name}$${index}!`);
-    this.#prefixes.set(index, prefix);
+  entries(index: IndexNames): Buffer {
+    const name = storedNameOf(index);
+    const prefix = this.#prefixes.get(name) ?? unpooled(`!$${this.name}$${name}!`);
+    this.#prefixes.set(name, prefix);
     return prefix;
   }
 
-  progressKey(index: string): Buffer {
-    return Buffer.from(`!$${this.name}$!${index}`);
+  progressKey(index: IndexNames): Buffer {
+    return Buffer.from(`!$${this.name}$!${storedNameOf(index)}`);
   }
 
   migrationKey(revision: number): Buffer {
-    return this.progressKey(`$${revision}`);
+    return this.progressKey({ name: `$${revision}` });
   }
 
   /**
@@ -208,24 +225,25 @@ export class CollectionLayout {
 
   /** The keys of a record's entries in an index. Throws THEMIS_RECORD_INVALID. */
   entryKeys(index: IndexShape, key: Buffer, record: Fields): Buffer[] {
-    const { name, fields, unique, nulls } = index;
+    const { name, fields, unique, nulls, keepsEmpty } = index;
     let tuples: unknown[][] = [[]];
     for (const field of fields) {
       const value = ownField(record, field) ?? this.#nested(index, record, field);
-      if (value === null && nulls === undefined) return [];
+      const mayBeEmpty = keepsEmpty ? field !== fields[0] : nulls !== undefined;
+      if (value === null && !mayBeEmpty) return [];
       if (!isList(value)) {
         for (const tuple of tuples) tuple.push(value);
         continue;
       }
       const parts: unknown[] = [...value].filter((part) => part !== undefined && part !== null);
-      if (parts.length === 0 && nulls !== undefined) parts.push(null);
+      if (parts.length === 0 && mayBeEmpty) parts.push(null);
       if (tuples.length * parts.length > entriesPerIndexMax) {
         throw invalidRecord(`has more than ${entriesPerIndexMax} entries in ${name}.`, fields);
       }
       tuples = tuples.flatMap((tuple) => parts.map((part) => [...tuple, part]));
     }
     return tuples.map((tuple) => {
-      const head = tupleOfFields(tuple, this.entries(name), fields, index);
+      const head = tupleOfFields(tuple, this.entries(index), fields, index);
       return unique && !tuple.includes(null) ? head : followedBy(head, key, this.records.length);
     });
   }
@@ -314,7 +332,7 @@ function tupleOfFields(
 ): Buffer {
   let why = 'They have more than 4 KiB.';
   try {
-    const bytes = encodeTuple(parts, prefix, index?.nulls);
+    const bytes = encodeTuple(parts, prefix, index && nullOrderOf(index));
     if (bytes.length - prefix.length <= tupleBytesMax) return bytes;
   } catch (error) {
     why = messageOf(error);

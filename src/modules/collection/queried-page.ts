@@ -2,6 +2,7 @@
 import type { EntryVisitor, QueryAnswer } from '../../storage/state/index.js';
 import { PageDecoder, unusual } from '../common/index.js';
 import { type Fields, hasStampAt, recordEndAt, recordIn, recordStart } from './layout.js';
+import type { EntryTest } from './listed-entries.js';
 
 /** All answers of a thread lie in one memory. */
 let decoder: PageDecoder | undefined;
@@ -13,22 +14,23 @@ export class QueriedPage implements EntryVisitor {
   readonly #limit: number;
   readonly #isJoined: boolean;
   readonly #revision: number;
+  readonly #isListed: EntryTest | null;
   #keyAtLimit: Buffer | undefined;
   #serial = -1;
 
   /** The query asks for one entry more than `limit`. */
-  constructor(limit: number, isJoined: boolean, revision: number) {
+  constructor(limit: number, isJoined: boolean, revision: number, isListed: EntryTest | null) {
+    this.#isListed = isListed;
     this.#revision = revision;
     this.#limit = limit;
     this.#isJoined = isJoined;
   }
 
-  /** Gives up at a value that is no record of this revision, or is of another commit. */
+  /** Gives up at a value that is no record of this revision, or is of another commit, or is not listed. */
   visit(answer: QueryAnswer, entry: number, prefixBytes = 0): boolean {
-    if (this.records.length === this.#limit) {
-      this.last = this.#keyAtLimit;
-      return true;
-    }
+    const isBeyond = this.records.length === this.#limit;
+    if (isBeyond) this.last = this.#keyAtLimit;
+    if (isBeyond && this.#isListed === null) return true;
     const { view } = answer;
     const stored = this.#isJoined ? entry + 1 : entry;
     const from = answer.valueAt(stored);
@@ -38,12 +40,18 @@ export class QueriedPage implements EntryVisitor {
     decoder ??= new PageDecoder(answer.bytes);
     if (this.#serial !== answer.serial) decoder.beginPage(answer.length);
     this.#serial = answer.serial;
-    const record = decoder.decode(from + recordStart, to);
-    this.records.push(
-      record === unusual
+    const decoded = decoder.decode(from + recordStart, to);
+    const record =
+      decoded === unusual
         ? recordIn(answer.value(stored), answer.key(stored).subarray(prefixBytes))
-        : (record as Fields),
-    );
+        : (decoded as Fields);
+    if (
+      this.#isListed?.(answer.key(entry).subarray(prefixBytes), answer.value(entry), record) ===
+      false
+    )
+      return false;
+    if (isBeyond) return true;
+    this.records.push(record);
     if (this.records.length === this.#limit)
       this.#keyAtLimit = answer.key(entry).subarray(prefixBytes);
     return true;

@@ -1,7 +1,8 @@
 /** The shape that a program gives its records beyond their schema: migrations and computed fields. */
+import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { shown } from '../../api/level/index.js';
-import { invalid, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { invalid, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
 import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.js';
 import { ownField } from './field-paths.js';
 
@@ -24,11 +25,14 @@ export interface Revisions {
 const revisionMax = 0xffff;
 /** A function that is random passes for a reader of a field in fewer than half of the trials. */
 const readTrials = 16;
+const readsClock = /\bDate\.now\b|\bnew Date\b(?!\([^)])|\bTemporal\.Now\b/;
 
 export class RecordShape implements Revisions {
   readonly revision: number;
   readonly oldest: number;
   readonly computed: readonly string[];
+  /** A hash of the source of each computed field. */
+  readonly formulas: Readonly<Record<string, string>>;
   /** The migrations up to this one were removed from the program. */
   readonly removed: number;
   readonly steps: readonly (readonly [number, MigrationStep])[];
@@ -43,6 +47,35 @@ export class RecordShape implements Revisions {
     this.oldest = numbered.findLast(([, { kind }]) => kind === 'function')?.[0] ?? this.removed;
     this.#computed = computedFields(computed);
     this.computed = this.#computed.map(([field]) => field);
+    this.formulas = Object.fromEntries(
+      this.#computed.map(([field, compute]) => [field, hash('sha256', `${compute}`).slice(0, 16)]),
+    );
+  }
+
+  /** Whether the function takes no record, or names the clock. */
+  seemsImpure(field: string): boolean {
+    const compute = this.#formulaOf(field);
+    return compute.length === 0 || readsClock.test(`${compute}`);
+  }
+
+  /**
+   * The value that a migration would store, given the record's earlier computed fields. Throws
+   * THEMIS_RECORD_INVALID.
+   */
+  recomputed(field: string, stored: PlainRecord): unknown {
+    const sources: Record<string, unknown> = { ...copyOfData(stored) };
+    const kept = sources[field];
+    for (const later of this.computed.slice(this.computed.indexOf(field))) delete sources[later];
+    return storedCopy({ [field]: inMigration(field, this.#formulaOf(field), sources, kept) })[
+      field
+    ];
+  }
+
+  #formulaOf(field: string): ComputeField {
+    return must(
+      this.#computed.find(([one]) => one === field),
+      'the field is computed',
+    )[1];
   }
 
   /** The defaults of each migration after `oldest`. */
@@ -58,15 +91,9 @@ export class RecordShape implements Revisions {
   migrated(read: () => PlainRecord, revision: number): PlainRecord {
     const run = (stored: PlainRecord, added: PlainRecord): PlainRecord => {
       const { record, kept } = this.#afterSteps(stored, revision, added);
-      return this.#computing({ ...record }, kept, added, (field, compute, sources) => {
-        try {
-          return compute(sources, kept[field]);
-        } catch (cause) {
-          if (isThemisError(cause, 'THEMIS_RECORD_INVALID')) throw cause;
-          const message = `The computed field ${field} threw for a record: ${messageOf(cause)}.`;
-          throw new ThemisError('THEMIS_RECORD_INVALID', message, cause, { fields: [field] });
-        }
-      });
+      return this.#computing({ ...record }, kept, added, (field, compute, sources) =>
+        inMigration(field, compute, sources, kept[field]),
+      );
     };
     const stored = read();
     const values = this.#computedValuesIn(stored);
@@ -154,6 +181,16 @@ export class RecordShape implements Revisions {
       read.length = 0;
     }
     return record;
+  }
+}
+
+function inMigration(field: string, compute: ComputeField, sources: PlainRecord, kept: unknown) {
+  try {
+    return compute(sources, kept);
+  } catch (cause) {
+    if (isThemisError(cause, 'THEMIS_RECORD_INVALID')) throw cause;
+    const message = `The computed field ${field} threw for a record: ${messageOf(cause)}.`;
+    throw new ThemisError('THEMIS_RECORD_INVALID', message, cause, { fields: [field] });
   }
 }
 

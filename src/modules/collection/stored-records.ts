@@ -10,7 +10,7 @@ import { scannedSteps } from './passes.js';
 import { wholeSpan } from './ranges.js';
 
 /** Skips foreign values. */
-async function* storedRecords(
+export async function* storedRecords(
   db: ByteDatabase,
   layout: CollectionLayout,
   { signal }: SignalOptions,

@@ -55,13 +55,16 @@ type IndexField<T, Depth extends unknown[] = []> = T extends
 type IndexPath<T> = FieldWith<T, IndexedValue> | IndexField<T>;
 type IndexFields<T> = readonly [IndexPath<T>, ...IndexPath<T>[]];
 
-/** Fields, or paths such as `contact.mail`. An array or a set has an entry for each element. */
+/** Fields, or paths such as `contact.mail`. An array or a set matches by each of its elements. */
 export type IndexDefinition<T> =
   | IndexFields<T>
   | {
       readonly fields: IndexFields<T>;
       readonly unique?: boolean;
-      /** Keeps records whose field is missing, null or an empty array, and sorts them there. */
+      /**
+       * Where a field sorts that is missing, null or an empty array. Without this it sorts last,
+       * and the index leaves out a record whose first field is empty.
+       */
       readonly nulls?: 'first' | 'last';
     };
 
@@ -213,7 +216,7 @@ export interface RecordQueries<T, Parts> {
   values(
     options?: Omit<PageOptions<Parts>, 'cursor' | 'limit' | 'filter' | 'scanLimit'>,
   ): AsyncGenerator<T, void>;
-  /** Reads every key of the range. */
+  /** Reads every key of the range, and also its records if the range spans an array's elements. */
   count(options?: QueryBounds<Parts> & QueryOptions): Promise<number>;
 }
 

@@ -16,7 +16,9 @@ import {
   checkedIndexes,
   definitionChanged,
   definitionIn,
+  indexesNamed,
   isReadyIn,
+  isSuperseded,
   newDefinition,
   parsedDefinition,
   putDefinition,
@@ -39,6 +41,7 @@ import {
   revisionsOfRecord,
   versionOfRecord,
 } from './layout.js';
+import { type EntrySelection, entryTest, selectionOf } from './listed-entries.js';
 import { readOptions } from './queries.js';
 import {
   type GivenBounds,
@@ -80,7 +83,7 @@ export interface ExportedDefinition {
   readonly shape?: StoredShape | undefined;
 }
 
-type PositionedEntry = readonly [...ScannedEntry, position?: Buffer];
+type PositionedEntry = readonly [...ScannedEntry, position?: Buffer, pointer?: Buffer];
 
 export class UntypedCollection {
   readonly name: string;
@@ -155,7 +158,7 @@ export class UntypedCollection {
   exported(): ExportedDefinition {
     const { key, indexes, shape } = this.definition;
     this.#checkMigratedTo(this.#layout.shape.revision);
-    const ready = indexes.filter(({ state }) => state === 'ready');
+    const ready = indexes.filter((index) => index.state === 'ready' && !isSuperseded(index));
     const byName = ready.map(({ name, fields, unique, nulls }) => [
       name,
       { fields, unique, nulls },
@@ -203,14 +206,16 @@ export class UntypedCollection {
     const options = { ...asBuffers, limit: 1, signal: this.#signal };
     const firstKey = async (gte: Buffer, lt: Buffer) =>
       (await this.#db.keys({ ...options, gte, lt }).all())[0];
-    return (await storedParts({ ...this.sorting(index), firstKey }, head, like))?.[head.length];
+    const { prefix, nulls = 'last' } = this.sorting(index);
+    return (await storedParts({ prefix, nulls, firstKey }, head, like))?.[head.length];
   }
 
   /** The records of a range, at one point in time. */
   async *scan(query: UntypedQuery): AsyncGenerator<UntypedRecord> {
     const layout = this.#layout;
     const index = this.#index(query.index);
-    const span = restOfSpan(spanOfBounds(sortingBy(layout, index), query), query);
+    const selection = this.#selection(query);
+    const span = restOfSpan({ gte: selection.gte, lt: selection.lt }, query);
     await using snapshot = this.#db.snapshot({ [needsNoHistory]: true });
     const options = readOptions({ snapshot, signal: this.#signal });
     const current = definitionIn(layout, await this.#db.get(layout.definitionKey, options));
@@ -220,13 +225,16 @@ export class UntypedCollection {
     ) {
       throw definitionChanged(layout, 'has just changed; repeat the command');
     }
+    const isListed = index && entryTest(layout, index, current, selection);
     const range = { ...options, ...span, reverse: query.reverse, expiries: true };
     for await (const page of pagesOf(this.#db.iterator(range), recordsPerStep)) {
       const records: readonly PositionedEntry[] = index ? await this.#joined(page, options) : page;
-      for (const [key, value, expiresMs, position = key] of records) {
+      for (const [key, value, expiresMs, position = key, pointer] of records) {
+        const record = decodedRecord(value, key);
+        if (record && pointer && isListed?.(position, pointer, record) === false) continue;
         yield {
           key,
-          record: decodedRecord(value, key),
+          record,
           version: versionOfRecord(value),
           expiresMs,
           position,
@@ -235,10 +243,20 @@ export class UntypedCollection {
     }
   }
 
-  /** The records of a range, or its entries in an index. It decodes none. */
-  count(query: UntypedQuery): Promise<number> {
-    const span = spanOfBounds(this.sorting(query.index), query);
-    return this.#db.count({ ...readOptions({ signal: this.#signal }), ...span });
+  /** Decodes records only if the range has entries that it does not list. */
+  async count(query: UntypedQuery): Promise<number> {
+    const [index, selection] = [this.#index(query.index), this.#selection(query)];
+    const { gte, lt } = selection;
+    if (index === null || entryTest(this.#layout, index, this.definition, selection) === null)
+      return await this.#db.count({ ...readOptions({ signal: this.#signal }), gte, lt });
+    let count = 0;
+    for await (const _ of this.scan(query)) count++;
+    return count;
+  }
+
+  #selection(query: UntypedQuery): EntrySelection {
+    const sorting = this.sorting(query.index);
+    return selectionOf(sorting, query, spanOfBounds(sorting, query), query.reverse);
   }
 
   async #joined(
@@ -251,7 +269,7 @@ export class UntypedCollection {
     return entries.flatMap(([position, pointer, expiresMs], at): PositionedEntry[] => {
       const value = values[at];
       return this.#layout.hasStampOf(pointer, value)
-        ? [[keys[at] as Buffer, value, expiresMs, position]]
+        ? [[keys[at] as Buffer, value, expiresMs, position, pointer]]
         : [];
     });
   }
@@ -332,10 +350,10 @@ export class UntypedCollection {
   /** Resolves with whether the collection had the index. */
   async dropIndex(name: string): Promise<boolean> {
     checkName(name, 'an index');
-    const index = this.definition.indexes.find((one) => one.name === name);
-    if (index === undefined) return false;
-    await dropIndex(this.#db, this.#layout, index, { signal: this.#signal });
-    return true;
+    const indexes = indexesNamed(this.definition, name);
+    for (const index of indexes)
+      await dropIndex(this.#db, this.#layout, index, { signal: this.#signal });
+    return indexes.length > 0;
   }
 
   check(options: Omit<CheckOptions, 'signal'>): Promise<IndexCheck[]> {

@@ -6,6 +6,7 @@ import { cborEncoding } from '../common/index.js';
 import {
   definitionChanged,
   indexesMax,
+  isSuperseded,
   newDefinition,
   type StoredDefinition,
   type StoredIndex,
@@ -21,6 +22,10 @@ export interface WantedDefinition {
   readonly indexes: readonly IndexShape[];
   /** For a command, which lacks the program's functions and so adds only indexes. */
   readonly keepsShape?: boolean;
+  /** Also plans the builds that give indexes of 0.6.0 their records with an empty field. */
+  readonly addsEmpty?: boolean;
+  /** Programs of 0.6.0 may query the collection at the same time. */
+  readonly isInCluster?: boolean;
 }
 
 export interface UpgradePlan {
@@ -44,11 +49,14 @@ export function planUpgrade(
 ): UpgradePlan {
   const stored = shapeIn(found ?? {});
   const shape = wanted.keepsShape ? stored : plannedShape(layout, found);
-  const named = wanted.indexes.map((index) => plannedIndex(layout, found?.indexes ?? [], index));
+  const named = wanted.indexes.map((index) =>
+    plannedIndex(layout, found?.indexes ?? [], index, wanted),
+  );
   // A named index takes the place of the stored index with its id.
   const all = [...(found?.indexes ?? []), ...named];
   const indexes = [...new Map(all.map((index) => [index.id, index])).values()];
-  if (indexes.filter(({ state }) => state !== 'dropping').length > indexesMax)
+  const counted = indexes.filter((index) => index.state !== 'dropping' && !isSuperseded(index));
+  if (new Set(counted.map(({ name }) => name)).size > indexesMax)
     throw invalid(`${layout.name} would have more than ${indexesMax} indexes; drop some.`);
   const migrates = !wanted.keepsShape && shape.migrated < layout.shape.revision;
   const base = found ?? newDefinition(layout.key);
@@ -67,12 +75,18 @@ function plannedIndex(
   layout: CollectionLayout,
   indexes: readonly StoredIndex[],
   wanted: IndexShape,
+  { addsEmpty, isInCluster }: WantedDefinition,
 ): StoredIndex {
   const stored = indexes.find(({ name, state }) => name === wanted.name && state !== 'dropping');
-  if (stored === undefined) return { ...wanted, id: randomUUID(), state: 'building' };
+  const storedName = isInCluster && wanted.keepsEmpty ? `${wanted.name}$` : undefined;
+  const built = (id: string): StoredIndex => ({ ...wanted, storedName, id, state: 'building' });
+  if (stored === undefined) return built(randomUUID());
   const [has, wants] = [stored, wanted].map(({ fields, unique, nulls }) =>
     JSON.stringify({ fields, unique, nulls }),
   );
+  // The build only adds entries. In a cluster it makes a successor: see `storedIndex`.
+  if (has === wants && addsEmpty && stored.keepsEmpty !== wanted.keepsEmpty)
+    return built(isInCluster ? `${stored.id}$${randomUUID()}` : stored.id);
   if (has === wants && stored.hasPaths === wanted.hasPaths) return stored;
   // An index of format 1 follows no paths. Its entries stay right, and a build adds the others.
   if (has === wants) return { ...stored, hasPaths: true, state: 'building' };
@@ -95,17 +109,21 @@ function plannedShape(layout: CollectionLayout, found: StoredDefinition | undefi
   if (stored.migrated < removed) throw lacksMigration(layout, stored.migrated + 1);
   if (revision < stored.revision) return stored;
   if (stored.migrated < revision) return ownShape(layout, stored.migrated);
-  return { ...stored, computed: [...new Set([...stored.computed, ...computed])] };
+  const added = Object.entries(layout.shape.formulas).filter(
+    ([one]) => !stored.computed.includes(one),
+  );
+  const formulas = { ...stored.formulas, ...Object.fromEntries(added) };
+  return { ...stored, computed: [...new Set([...stored.computed, ...computed])], formulas };
 }
 
 function ownShape({ shape }: CollectionLayout, migrated: number): StoredShape {
-  const { revision, oldest, computed, steps } = shape;
+  const { revision, oldest, computed, formulas, steps } = shape;
   const defaults = shape.defaults.map((fields) => cborEncoding.encode(fields).toString('base64'));
   const earlier = steps.flatMap(([number, step]) =>
     number > oldest ? [] : [[number, signature(step)] as const],
   );
   const signatures = earlier.length === 0 ? undefined : Object.fromEntries(earlier);
-  return { revision, oldest, migrated, computed, defaults, signatures };
+  return { revision, oldest, migrated, computed, formulas, defaults, signatures };
 }
 
 /** Stored defaults name top-level fields, so a path would add a field with a dot. */

@@ -11,9 +11,9 @@
  * processes may take part or be killed, and no record is migrated twice.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { readExpiry } from '../../api/database/index.js';
+import { ofCluster, readExpiry } from '../../api/database/index.js';
 import type { SignalOptions } from '../../api/level/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { ThemisError, warnOnce } from '../../runtime/base/index.js';
 import { unlessRejected } from '../../runtime/io/index.js';
 import {
   type ByteDatabase,
@@ -21,6 +21,7 @@ import {
   definitionChanged,
   definitionIn,
   hasIndexIn,
+  lastDefinition,
   parsedDefinition,
   putDefinition,
   readDefinition,
@@ -29,7 +30,8 @@ import {
   shapeIn,
 } from './definition.js';
 import { dropIndex, finishDrop } from './drops.js';
-import { asBuffers, type CollectionLayout, revisionOfRecord } from './layout.js';
+import { changedFormulas, checkFormulas } from './formulas.js';
+import { asBuffers, type CollectionLayout, revisionOfRecord, storedNameOf } from './layout.js';
 import { isRecordFault, outcomeSlices, type RecordOutcome } from './migrations.js';
 import {
   commitStep,
@@ -58,6 +60,9 @@ type PassJobs = Pick<UpgradePlan, 'migrates' | 'builds'>;
 
 const hasJobs = ({ migrates, builds }: PassJobs): boolean => migrates || builds.length > 0;
 
+/** A process that may only read leaves optional steps to the next writer. */
+const refusals = ['THEMIS_READ_ONLY', 'THEMIS_PERMISSION_DENIED', 'THEMIS_DISK_FULL'];
+
 export class CollectionUpgrade {
   readonly #db: ByteDatabase;
   readonly #layout: CollectionLayout;
@@ -66,7 +71,7 @@ export class CollectionUpgrade {
   constructor(db: ByteDatabase, layout: CollectionLayout, options: UpgradeOptions) {
     this.#db = db;
     this.#layout = layout;
-    this.#options = options;
+    this.#options = { ...options, isInCluster: ofCluster in db };
   }
 
   /** Runs the rehearsal alone. It also checks the records that need no migration. */
@@ -75,15 +80,44 @@ export class CollectionUpgrade {
     const plan = planUpgrade(this.#layout, found, this.#options);
     if (dropId !== undefined) return;
     await rehearse(this.#db, this.#layout, plan, { ...this.#options, ofCurrent: 'schema' });
+    const changed = found ? changedFormulas(this.#layout, found, plan.definition) : [];
+    await checkFormulas(this.#db, this.#layout, changed, this.#options);
   }
 
   /** Resolves when the named indexes are ready. Writes nothing if the store is up to date. */
   async run(): Promise<readonly StoredIndex[]> {
+    const named = await this.#upgrade();
+    const { indexes, keepsShape } = this.#options;
+    const isWhole = named.every(({ keepsEmpty }, at) => keepsEmpty === indexes[at]?.keepsEmpty);
+    const isNewest = shapeIn(lastDefinition(this.#layout)).revision === this.#layout.shape.revision;
+    if (isWhole || keepsShape || !isNewest) return named;
+    return (await unlessRejected(this.#addEmpty(), ...refusals)) ?? named;
+  }
+
+  /** If a record fails the rehearsal, the indexes stay as 0.6.0 has built them. */
+  async #addEmpty(): Promise<readonly StoredIndex[]> {
+    await this.#rewrite();
+    const options = { ...this.#options, addsEmpty: true };
+    try {
+      return await new CollectionUpgrade(this.#db, this.#layout, options).#upgrade();
+    } catch (error) {
+      if (!isRecordFault(error)) throw error;
+      warnOnce(
+        error.code,
+        `Indexes go on leaving out records with an empty field. ${error.message}`,
+      );
+      // A record that fails only the pass has dropped its index.
+      return await this.#upgrade();
+    }
+  }
+
+  async #upgrade(): Promise<readonly StoredIndex[]> {
     const [db, layout, options] = [this.#db, this.#layout, this.#options];
     let { found, dropId } = await this.#find();
     let plan = planUpgrade(layout, found, options);
     if (found !== undefined && !options.keepsShape && !plan.addsComputed)
       await checkSample(db, layout, options);
+    if (found !== undefined && !options.keepsShape) await this.#checkFormulas(found, plan);
     if (dropId !== undefined) await finishDrop(db, layout, dropId, options);
     while (found === undefined || hasJobs(plan) || plan.addsComputed) {
       const ofCurrent = plan.addsComputed ? 'computed' : undefined;
@@ -101,22 +135,49 @@ export class CollectionUpgrade {
       found = await this.#transact((tx) => readDefinition(tx, layout));
       plan = planUpgrade(layout, found, options);
     }
-    // A process that may only read leaves the drops, the secret and the types to the next writer.
-    const refusals = ['THEMIS_READ_ONLY', 'THEMIS_PERMISSION_DENIED', 'THEMIS_DISK_FULL'];
     await unlessRejected(this.#finishIndexDrops(found), ...refusals);
     if (found.secret === undefined || found.types === undefined)
       await unlessRejected(this.#complete(), ...refusals);
     return plan.named;
   }
 
-  /**
-   * Completes the definition of an earlier release. The first put gives it a secret, and spares a
-   * process that may not write the scan. The layout reads the definition after each commit.
-   */
+  /** Stores the hashes of changed formulas that give the stored values. */
+  async #checkFormulas(found: StoredDefinition, plan: UpgradePlan): Promise<void> {
+    const layout = this.#layout;
+    const changed = changedFormulas(layout, found, plan.definition);
+    if (changed.length === 0) return;
+    try {
+      await checkFormulas(this.#db, layout, changed, this.#options);
+    } catch (error) {
+      // Without a hash the function may be unchanged, and the collection must go on opening.
+      const known = shapeIn(found).formulas ?? {};
+      if (!isRecordFault(error) || error.hints.fields?.some((one) => one in known)) throw error;
+      return warnOnce(error.code, error.message);
+    }
+    const hashes = Object.entries(layout.shape.formulas).filter(([one]) => changed.includes(one));
+    const store = async (tx: ByteTransaction): Promise<void> => {
+      const definition = await readDefinition(tx, layout);
+      const shape = shapeIn(definition);
+      if (shape.revision !== layout.shape.revision) return;
+      const formulas = { ...shape.formulas, ...Object.fromEntries(hashes) };
+      await putDefinition(tx, layout, { ...definition, shape: { ...shape, formulas } });
+    };
+    await unlessRejected(this.#transact(store), ...refusals);
+  }
+
+  /** Gives the definition a secret. Before a scan, it also shows that this process may write. */
+  #rewrite(): Promise<void> {
+    const layout = this.#layout;
+    return this.#transact(async (tx) =>
+      putDefinition(tx, layout, await readDefinition(tx, layout)),
+    );
+  }
+
+  /** Completes the definition of an earlier release. The layout reads it after each commit. */
   async #complete(): Promise<void> {
     const layout = this.#layout;
     const read = (tx: ByteTransaction) => readDefinition(tx, layout);
-    await this.#transact(async (tx) => putDefinition(tx, layout, await read(tx)));
+    await this.#rewrite();
     const found = await this.#transact(read);
     const { migrated, oldest } = shapeIn(found);
     if (found.types !== undefined || migrated < oldest) return;
@@ -151,9 +212,9 @@ export class CollectionUpgrade {
     const added = plan.builds.filter((index) => !found?.indexes.includes(index));
     // Until the last entry of a dropped index is gone, no other index can take its name.
     const dropping = found?.indexes.filter(({ state }) => state === 'dropping');
-    if (added.some(({ name }) => dropping?.some((one) => one.name === name)))
+    if (added.some((index) => dropping?.some((one) => storedNameOf(one) === storedNameOf(index))))
       return { migrates: false, builds: [] };
-    for (const { name } of added) await tx.del(layout.progressKey(name), asBuffers);
+    for (const index of added) await tx.del(layout.progressKey(index), asBuffers);
     const indexes = withState(plan.definition.indexes, obsolete, 'dropping');
     await putDefinition(tx, layout, { ...plan.definition, indexes });
     return plan;
@@ -187,7 +248,7 @@ export class CollectionUpgrade {
 
   #progressKeys({ migrates, builds }: PassJobs): Buffer[] {
     const layout = this.#layout;
-    const ofBuilds = builds.map(({ name }) => layout.progressKey(name));
+    const ofBuilds = builds.map((index) => layout.progressKey(index));
     return migrates ? [layout.migrationKey(layout.shape.revision), ...ofBuilds] : ofBuilds;
   }
 
@@ -255,7 +316,7 @@ export class CollectionUpgrade {
     const migrated = jobs.migrates ? layout.shape.revision : stored.migrated;
     for (let number = stored.migrated + 1; number <= migrated; number++)
       await tx.del(layout.migrationKey(number), asBuffers);
-    for (const { name } of jobs.builds) await tx.del(layout.progressKey(name), asBuffers);
+    for (const index of jobs.builds) await tx.del(layout.progressKey(index), asBuffers);
     const indexes = withState(definition.indexes, jobs.builds, 'ready');
     await putDefinition(tx, layout, { ...definition, indexes, shape: { ...stored, migrated } });
   }

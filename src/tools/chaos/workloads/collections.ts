@@ -299,16 +299,17 @@ function findInEntries(entries: readonly CollectionEntry[]): string[] {
 
 /** An index with one entry for each record must have the same expiries as the records. */
 async function findInExpiries({ db, name, nodesClock }: WorkloadContext): Promise<string[]> {
-  const expiriesIn = async (sublevel: string): Promise<number[]> => {
+  const expiriesIn = async (prefix: string): Promise<number[]> => {
     const keyEncoding = 'buffer';
     const expiries: number[] = [];
-    for await (const key of db.keys({ prefix: `!${sublevel}!`, keyEncoding }))
+    for await (const key of db.keys({ prefix, keyEncoding }))
       expiries.push((await db.getEntry(key, { keyEncoding }))?.expiresMs ?? 0);
     return expiries;
   };
   const names = ['byHandle', 'byRank'];
+  // In a cluster, the stored name of an index has a suffix.
   const lists = await Promise.all(
-    [`$${name}`, ...names.map((one) => `$${name}$${one}`)].map(expiriesIn),
+    [`!$${name}!`, ...names.map((one) => `!$${name}$${one}`)].map(expiriesIn),
   );
   const nowMs = machineMs() + nodesClock.offsetMs + nodesClock.errorMs;
   const [ofRecords, ...ofIndexes] = lists.map((all) => `${all.filter((ms) => ms > nowMs).sort()}`);

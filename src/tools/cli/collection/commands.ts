@@ -111,7 +111,7 @@ const count = dataCommand('collection count', async () => (await import('./recor
   summary: 'count the records of a collection, or of a range',
   about:
     'Prints the number of records that themis collection scan lists with the same bounds. ' +
-    'It reads no record, so it also counts those that cannot be decoded.',
+    'It also counts records that cannot be decoded.',
   arguments: [name],
   flags: scanFlags.filter((flag) => flag.key !== 'limit' && flag.key !== 'reverse'),
   examples: [
