@@ -8,8 +8,8 @@ import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const entry = new URL('../../bundle/index.js', import.meta.url).href;
 const before = `await db.put('before', '1');`;
-/** Enough for the log to begin new segments several times. */
-const programAfter = (first: string) => `
+/** Enough for the log to begin new segments several times, and less than a memtable. */
+const programAfter = (first: string, last = '') => `
   import { closeSync, openSync } from 'node:fs';
   import { open } from ${JSON.stringify(entry)};
   const db = await open(process.argv[1]);
@@ -17,7 +17,8 @@ const programAfter = (first: string) => `
   const taken = [];
   try { for (;;) taken.push(openSync('/dev/null')); } catch {}
   const value = 'x'.repeat(50_000);
-  for (let i = 0; i < 250; i++) await db.put('key ' + i, value);
+  for (let i = 0; i < 120; i++) await db.put('key ' + i, value);
+  ${last}
   for (const descriptor of taken) closeSync(descriptor);
   await db.put('after', '1');
   await db.close();
@@ -40,7 +41,7 @@ function assertGoesOn(programs: readonly string[]): void {
     })
     .at(-1);
   rmSync(folder, { recursive: true });
-  assert.is(run?.stdout.trim(), '252', run?.stderr);
+  assert.is(run?.stdout.trim(), '122', run?.stderr);
 }
 
 test('the log goes on without a free file descriptor', () => {
@@ -53,6 +54,16 @@ testAddon('a store that has only read writes without a free file descriptor', ()
     ${before}
     await db.close();`;
   assertGoesOn([writer, programAfter('')]);
+});
+
+testAddon('a state whose flush has failed waits for a thread to open it again', () => {
+  const failedStarts = `db.compactRange('a', 'z').catch(() => undefined);
+    await db.put('key 0', '1');
+    await db.put('key 1', '1');
+    let starts = 0;
+    process.on('worker', () => starts++);
+    while (starts < 3) await db.put('key 0', '1');`;
+  assertGoesOn([programAfter(before, failedStarts)]);
 });
 
 test.run();

@@ -9,6 +9,7 @@ export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
 export { PoolShare, UserTasks } from './pool-share.js';
 export { ResidentThread, type ThreadPart } from './resident-thread.js';
 export { SharedThread, type ThreadUser } from './shared-thread.js';
+export { isNotStarted } from './thread-failure.js';
 export { processThreadKeeper, ThreadKeeper, type WarmablePool } from './thread-keeper.js';
 export { createThreadPool, type ThreadPool } from './thread-pool.js';
 export {

@@ -14,6 +14,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { isTransient, pause, systemFailure } from '../../../runtime/io/index.js';
+import { isNotStarted } from '../../../runtime/pool/index.js';
 import {
   type LiveSnapshots,
   readStateMeta,
@@ -136,13 +137,13 @@ export class StateRenewal {
     }
   }
 
-  /** Returns null after a transient error; with `mayPass`, after any error. */
+  /** Returns null after a transient error, and without a thread; with `mayPass`, after any error. */
   async #attempt(mayPass: boolean, work: () => Promise<RenewedState | null>) {
     try {
       return await work();
     } catch (error) {
       const failure = systemFailure('Opening the state again', error);
-      if (!isTransient(failure) && !mayPass) throw failure;
+      if (!isTransient(failure) && !isNotStarted(failure) && !mayPass) throw failure;
       if (isThemisError(failure, 'THEMIS_DISK_FULL')) this.#deps.stalled();
       return null;
     }
@@ -198,7 +199,7 @@ export class StateRenewal {
       return renewed;
     } catch (error) {
       repair.rebuildFailed(why, error);
-      throw isTransient(error) ? error : cannotRebuild(why, error);
+      throw isTransient(error) || isNotStarted(error) ? error : cannotRebuild(why, error);
     } finally {
       const nowMs = clock.monotonicMs();
       this.#restsUntilMs = nowMs + restFactor * (nowMs - beganMs);

@@ -9,6 +9,7 @@
 import { codeOf, harmless, messageOf, type ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { isTransient, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
+import { isNotStarted } from '../../../runtime/pool/index.js';
 import { losesKeys, rangeDamaged } from '../../../storage/state/index.js';
 import {
   damageBehind,
@@ -89,7 +90,7 @@ export class StateRepair {
     if (this.#cause === null) this.#then(() => this.#mark(cause));
     const failed = `${cause.message} It could not be rebuilt: ${messageOf(error)}`;
     this.#found(cause, this.#loss?.message ?? failed);
-    if (isTransient(error)) {
+    if (isTransient(error) || isNotStarted(error)) {
       this.#retryLater(cause, 0);
       return;
     }
