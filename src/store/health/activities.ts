@@ -191,7 +191,7 @@ function shardProgress(all: readonly { readonly group: number }[], left: typeof 
   return { done: count(all) - count(left), total: count(all) };
 }
 
-/** A value keeps a code that the user chose, and each fragment of a stripe needs a node of its own. */
+/** Each fragment of a stripe needs a node of its own. Values keep their code during an upgrade. */
 function roomForFragments(node: number, { nodes }: ClusterReport): string | null {
   const width = Math.max(...nodes.map(({ report }) => report?.stripeWidthMax ?? 0));
   const staying = nodes.filter(({ state }) => state === 'ACTIVE').length;

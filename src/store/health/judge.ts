@@ -288,8 +288,6 @@ function lackOfNodes(cluster: ClusterReport): string[] {
 /** A cluster that was given five replicas promises to survive the loss of two nodes. */
 function replicaCaveats(cluster: ClusterReport): string[] {
   if (replicasWantedIn(cluster) === limits.replicasDefault) return [];
-  const narrow =
-    'Some large values can lose only one node: the option redundancy gave them one parity ' +
-    'fragment, or the upgrade of the cluster is not finished.';
+  const narrow = 'Some large values can lose only one node until all nodes are upgraded.';
   return parityOf(cluster) === 1 && cluster.nodes.length > 2 ? [narrow] : [];
 }

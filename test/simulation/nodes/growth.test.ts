@@ -12,7 +12,7 @@ const keys = Array.from({ length: 6 }, (_, at) => `film ${at}`);
 const filmOf = (key: string) => Buffer.alloc(MiB + 1, key);
 const asBytes = { valueEncoding: 'buffer' } as const;
 
-/** With `redundancy`, the nodes keep that option until the script calls `toDefault`. */
+/** With `redundancy`, the nodes write the code of 0.6.0 until the script calls `toDefault`. */
 function withFilms(
   nodes: number,
   redundancy: '2+1' | undefined,
@@ -116,15 +116,6 @@ test('a cluster of five nodes shrinks to three, and each keeps a copy', () =>
     }
     untilKeptAs(cluster, '1+2');
     assert.deepEqual(entriesOf(cluster), before);
-  }));
-
-test('a code that the user chose stays when the cluster grows', () =>
-  withFilms(4, '2+1', (cluster) => {
-    const watch = new FragmentWatch(cluster, { data: 2 });
-    cluster.addMachine();
-    watch.pass(20_000);
-    untilKeptAs(cluster, '2+1');
-    watch.until('no further fragment', () => sumOf(watch) === 3 * keys.length);
   }));
 
 test.run();

@@ -84,8 +84,6 @@ export function keptCode(stored: Code, shape: NodeCounts, option?: RedundancyOpt
   const { nodes, replicas, lost } = shape;
   if (option?.mode === 'NONE') return stored;
   if (option !== undefined) return withCopies(stored, nodes, minorityOf(replicas));
-  // No default has had such a code, so an earlier option chose it.
-  if (data > parity + 1) return stored;
   const least = parityOfSmallValues(shape);
   const isSafe = Math.min(parity, nodes - data) >= least;
   // A safe value waits for the replacement of a lost node, since copies take more space.

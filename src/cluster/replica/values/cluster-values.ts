@@ -87,7 +87,8 @@ export interface ClusterValuesDeps {
   readonly lost: () => number;
   /**
    * Whether repair may keep any value as whole copies. False until the ratchet has moved, because a
-   * leader of the previous release deletes them, and in an embedded cluster, which never grows.
+   * leader of the previous release deletes them. False in an embedded cluster: it never grows, and
+   * an earlier open may have chosen the code.
    */
   readonly adaptsValues: () => boolean;
   /** Whether to compress a new value. */

@@ -78,11 +78,10 @@ test('a code that the user chose stays, and so does a safe one that lacks a lost
     keptCode(parsed('2+1'), shape(5), chosen),
     keptCode(parsed('1+0'), shape(5), { mode: 'NONE' }),
     keptCode(parsed('1+1'), shape(5), { mode: 'MIRROR', copies: 2 }),
-    keptCode(parsed('4+2'), shape(7, 5)),
     keptCode(parsed('4+4'), { ...shape(7), lost: 2 }),
     keptCode(parsed('2+2'), { ...shape(3), lost: 2 }),
   ];
-  assert.is(kept.map(textOf).join(' '), '2+1 1+0 1+1 4+2 4+4 1+2');
+  assert.is(kept.map(textOf).join(' '), '2+1 1+0 1+1 4+4 1+2');
 });
 
 test.run();

@@ -62,6 +62,18 @@ test('five nodes may lose only one while a value has one parity fragment', async
   await store.close();
 });
 
+test('a value keeps its chosen code when the store opens without the option', async () => {
+  const disk = newDisk();
+  const before = await openOnDisk(disk, clusterOptions({ redundancy: '2+1' }));
+  await before.put(key, value);
+  await before.close();
+
+  const store = await openOnDisk(disk, clusterOptions());
+  await repair(store);
+  assert.equal([(await store.stat(key))?.large?.data, fragmentsOf(store)], [2, [2, 2, 2]]);
+  await store.close();
+});
+
 test('a cluster that asks for parity keeps three copies of a value without', async () => {
   const disk = newDisk();
   const before = await openOnDisk(disk, clusterOptions({ redundancy: 'NONE' }));
