@@ -53,6 +53,19 @@ async function restored({ site, own }: Trial, backup: string): Promise<Themis> {
 const withLinks = process.platform === 'win32' ? { lacks: 'Unix' } : {};
 
 export const backup: Topic = {
+  'a backup beside a clear has all of its keys or none': marked(
+    { forms: lasting, isAlone: true },
+    async ({ db, prefix, range }) => {
+      const keys = numbered(prefix, 12_000);
+      await fill(db, keys);
+      const cleared = db.clear(range);
+      while (await db.has(keys[0] ?? '')) await new Promise(setImmediate);
+      const folder = newFolder();
+      await all([db.backup(folder).then(() => undefined), cleared]);
+      assert.is(await inCopy(folder, (copy) => copy.count(range)), 0);
+    },
+  ),
+
   // `call` overwrites the options of the backup and of the restore at once.
   'it has the moment of its call, with large values and times, and is restored': marked(
     { movesMax: 1 },

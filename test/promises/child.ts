@@ -6,7 +6,15 @@ import { fill, gate, large, times } from './trial.js';
 
 export interface Job {
   readonly access: Access;
-  readonly work: 'batches' | 'saga' | 'one put' | 'long calls' | 'records' | 'migrations' | 'jobs';
+  readonly work:
+    | 'batches'
+    | 'saga'
+    | 'one put'
+    | 'long calls'
+    | 'records'
+    | 'migrations'
+    | 'jobs'
+    | 'clear';
   readonly name: string;
   readonly keys: readonly string[];
 }
@@ -17,6 +25,13 @@ if (work === 'one put') await fill(db, keys.slice(0, 1));
 for (let round = 1; work === 'batches'; round++) {
   await fill(db, keys, `${round}`);
   console.log(round);
+}
+if (work === 'clear') {
+  const [first = '', later = ''] = keys;
+  void db.clear({ gte: name, lt: `${name}~` });
+  await db.put(later, 'v');
+  while (await db.has(first)) await new Promise(setImmediate);
+  process.kill(process.pid, 'SIGKILL');
 }
 if (work === 'long calls') {
   const folder = temporaryFolder();

@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
-import { lasting, steady } from './forms.js';
+import { lasting, openBy, steady } from './forms.js';
 import { spreadKeys } from './keys.js';
 import { runChild } from './run-child.js';
 import {
@@ -21,6 +21,7 @@ import {
   refused,
   type Topic,
   times,
+  until,
 } from './trial.js';
 
 export const durability: Topic = {
@@ -35,6 +36,27 @@ export const durability: Topic = {
         times(3, () => round),
       );
       assert.ok([0, 1].includes(Number(round) - lines.length), `${round} after ${lines.length}`);
+    },
+  ),
+
+  'a clear that a kill has interrupted is finished, and keeps a later write': marked(
+    { forms: lasting, isAlone: true },
+    async (trial) => {
+      const { site, prefix, range } = trial;
+      const keys = numbered(prefix, 12_000);
+      const [first = '', later = ''] = [keys[0], keys.at(-2)];
+      await fill(trial.db, keys);
+      const beforeRepair = async (): Promise<void> => {
+        if (!site.isExclusive) return;
+        await using copy = await openBy(site.access, { readOnly: true });
+        assert.equal(await copy.keys(range).all(), [later], 'with readOnly');
+        assert.equal(await copy.getMany([later, ...keys.slice(-1)]), ['v', undefined]);
+      };
+      const job = { ...trial, keys: [first, later, first, later] } as const;
+      const { db } = await runChild(job, 'clear', 1, beforeRepair);
+      // The other processes have kept the store open.
+      if (!site.isExclusive) await until('the clear ends', async () => (await db.count(range)) < 2);
+      assert.equal(await db.keys(range).all(), [later]);
     },
   ),
 

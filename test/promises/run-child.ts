@@ -16,6 +16,7 @@ export async function runChild(
   { site, prefix, keys, another }: Trial,
   work: Job['work'],
   linesMax?: number,
+  afterExit?: () => Promise<void>,
 ): Promise<{ lines: string[]; db: Themis }> {
   const job: Job = { access: site.access, work, name: prefix, keys };
   const lines: string[] = [];
@@ -30,6 +31,7 @@ export async function runChild(
       if (lines.push(line) === linesMax) child.kill('SIGKILL');
     }
     assert.equal(await exit, linesMax === undefined ? [0, null] : [null, 'SIGKILL']);
+    await afterExit?.();
   };
   return { lines, db: await (site.isExclusive ? site.reopen(run) : run().then(another)) };
 }

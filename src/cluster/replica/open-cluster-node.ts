@@ -432,6 +432,8 @@ function createHost(
       changed,
       peerOf,
       slots,
+      // An embedded cluster has one release.
+      isUpgraded: () => !isProcess || clusterLevel(node.topology?.() ?? null) >= featureLevel,
       isReadOnly: options.readOnly,
       runs: node.topology && new LeaderRuns(backend),
       commandBytesMax: commandBytesMaxOf(report),

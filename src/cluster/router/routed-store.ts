@@ -41,6 +41,8 @@ import type {
   NodeCoordinator,
   RemoteClock,
   ServedLeaders,
+  ShardMarks,
+  ShardService,
   SnapshotUse,
   StoreRouter,
   StoreSpace,
@@ -71,14 +73,14 @@ import { ReadDeadlines } from './reads/read-deadlines.js';
 import { RoutedJoins } from './reads/routed-joins.js';
 import { SilentShards } from './reads/silent-shards.js';
 import { WitnessedReads } from './reads/witnessed-reads.js';
-import { clearRange, clearScanned } from './routed-clear.js';
+import { type ClearedShards, clearOverShards, commitClearRecords } from './routed-clear.js';
 import { RoutedLeases } from './routed-leases.js';
 import { type ReadNear, RoutedReads } from './routed-reads.js';
 import { unfinishedAt } from './routes/routed-commits.js';
 import type { ShardLeader } from './routes/shard-leader.js';
 import { type Route, type RouteDeps, type RoutedShards, routeOf } from './routes/shard-route.js';
 import { FollowedSlots, type SlotSource } from './slots/followed-slots.js';
-import { coordinate, timedCommit } from './transactions/coordinated-commit.js';
+import { coordinate, ownReplica, timedCommit } from './transactions/coordinated-commit.js';
 import { MergedCommands } from './transactions/merged-commands.js';
 import { RecentCommits } from './transactions/recent-commits.js';
 import {
@@ -112,6 +114,8 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly writeLimits?: WriteLimits | undefined;
   readonly inlineBytesMax?: number | undefined;
   readonly conflicted?: () => void;
+  /** In a node: false while a leader may run the previous release. */
+  readonly isUpgraded?: () => boolean;
 }
 
 /**
@@ -157,6 +161,10 @@ export class RoutedStore implements DataStore {
       return this.#recentCommits.once(transaction.name, timed);
     },
     outcomeOf: (name) => this.#recentCommits.outcomeOf(name),
+    recordClear: async (marks, range) => {
+      const home = ownReplica(must(marks[0], 'a clear has a shard').shard, this.#shards.routeTo);
+      return this.#recordClear(home, marks, range);
+    },
     arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
     shardOf: (key) => this.#deps.source.slots.ownerOf(slotOf(key, this.#deps.kernel)),
     shards: () => this.#deps.source.slots.shards,
@@ -277,13 +285,24 @@ export class RoutedStore implements DataStore {
         isMarked = true;
         release();
       };
-      const iterate = (scanned: KeyRange) => this.iterate(scanned, snapshot);
-      const shards = { ...this.#shards, iterate, marked };
-      const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
-      const clear = () => (isWholeRange ? clearRange : clearScanned)(shards, range, limit);
+      const shards: ClearedShards = {
+        ...this.#shards,
+        marked,
+        iterate: (scanned) => this.iterate(scanned, snapshot),
+        snapshot: snapshot === undefined ? null : async () => this.#cuts.of(snapshot).shardCuts(),
+        record: this.#deps.isUpgraded?.() === false ? null : this.#recordClear,
+      };
+      const clear = () => clearOverShards(shards, range, limit);
       return this.#followed.call(clear, () => !isMarked);
     });
   }
+
+  readonly #recordClear = (home: ShardService, marks: ShardMarks, range: KeyRange) => {
+    if (home.coordinator !== null) return home.coordinator.recordClear(marks, range);
+    const { timers, clock } = this.#deps;
+    const deps = { routeTo: this.#shards.routeTo, timers };
+    return commitClearRecords(home, deps, { marks, range, beganMs: clock.wallMs() });
+  };
 
   /** Reads at the last known leader, without confirming its leadership. */
   getSync(key: Uint8Array, snapshot?: number): Buffer | undefined {

@@ -156,6 +156,10 @@ export const deletionProbeBytesPerSecond = 1 * MiB;
 
 /** A clear that reaches a leader later than this after its mark may have to read each key twice. */
 export const clearFollowsMarkMs = 200;
+/** How often a shard looks for clears that have lost their caller, while it has any record of one. */
+export const clearTakeoverMs = 1_000;
+/** A backup waits this long for a point in time at which no clear is half done. */
+export const backupClearWaitMs = 60_000;
 /** While the deletion of expired values lags by more, it sets the pace of writes with a TTL. */
 export const expiryLagMs = 2_000;
 /** Longest wait of a close for its share of the deletion of expired values. */

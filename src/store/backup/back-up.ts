@@ -11,7 +11,7 @@ import {
   ThemisError,
   untilAborted,
 } from '../../runtime/base/index.js';
-import { validateOptions } from '../../runtime/config/index.js';
+import { limits, validateOptions } from '../../runtime/config/index.js';
 import {
   type FileSystem,
   folderBytes,
@@ -22,7 +22,7 @@ import {
   retrying,
   systemFailure,
 } from '../../runtime/io/index.js';
-import { filtered, unlessDamaged } from '../../storage/state/index.js';
+import { asInternal, clearKeys, filtered, unlessDamaged } from '../../storage/state/index.js';
 import { isShortOfSpace, releaseReserve } from '../../storage/wal/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../contract/index.js';
 import { givingUp, takeOverFolder } from '../core/index.js';
@@ -65,6 +65,7 @@ export interface BackupSource {
 /** How often a copy restarts at another node of a cluster, and the delay in milliseconds. */
 const copiesMax = 5;
 const retryMs = 500;
+const clearPollMs = 100;
 
 /**
  * Copies the source into the folder of the target. When a node of a cluster stops, its snapshots
@@ -98,8 +99,15 @@ async function backUpOnce(
 ): Promise<MirrorProgress> {
   const { onLost } = options;
   const pace = new Pace(ports, withTotals(options, store.space), store.background);
-  const held = new HeldSource(store);
+  let held = new HeldSource(store);
   try {
+    // A copy cannot finish a clear, since it gives the keys other versions.
+    for (let leftMs = limits.backupClearWaitMs; leftMs > 0; leftMs -= clearPollMs) {
+      if (!(await pace.wait(unlessDamaged(isAmidClear(store, held.version))))) break;
+      held.release();
+      await pace.wait(keepAlivePause({ ...ports, keepAlive: keepProcessAlive }, clearPollMs));
+      held = new HeldSource(store);
+    }
     refuseHalfRestored(await pace.wait(unlessDamaged(unfinishedRestore(store, held.version))));
     const whole = asBackupIfOne(ports.files, sourceOfStore(store, location, held.version));
     const source = abortableSource(whole, pace);
@@ -109,6 +117,11 @@ async function backUpOnce(
     held.release();
     pace.end();
   }
+}
+
+async function isAmidClear(store: CopiedStore, snapshot: number): Promise<boolean> {
+  const cursor = store.iterate(asInternal(clearKeys), snapshot);
+  return (await cursor.nextv(1).finally(() => cursor.close())).length > 0;
 }
 
 /** Checks the whole source, unless it is streamed, and makes a store of it in a new or empty folder. */

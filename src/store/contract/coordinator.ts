@@ -70,6 +70,9 @@ export interface CommitOutcome {
   readonly knownMs: number | null;
 }
 
+/** The shards of a clear. Each keeps the keys that were written after its version `upTo`. */
+export type ShardMarks = readonly { readonly shard: number; readonly upTo: number }[];
+
 export interface NodeCoordinator {
   /** A cut for reads of this range only; null for any keys. */
   cut(range: KeyRange | null): Cut;
@@ -80,6 +83,11 @@ export interface NodeCoordinator {
   commit(transaction: TransactionCommit): Promise<ThemisError | null>;
   /** For a caller that has lost the answer. If the commit arrives later, it is refused. */
   outcomeOf(name: string): Promise<CommitOutcome>;
+  /**
+   * Records a clear in all its shards, or in none. Rejects with THEMIS_NOT_LEADER unless this node
+   * leads the first.
+   */
+  recordClear(marks: ShardMarks, range: KeyRange): Promise<void>;
   /** For the leases of a shard. Calls reject with THEMIS_NOT_LEADER unless this node leads it. */
   arbiterOf(shard: number): LeaseArbitration;
   /** Within a process: the shard of a key, by a slot map that may be outdated. */

@@ -21,7 +21,7 @@ import {
   type BlobWriteStream,
   namingWrittenKey,
 } from '../../storage/blob/index.js';
-import { isVersionFloor } from '../../storage/state/index.js';
+import { isClearRecord, isVersionFloor } from '../../storage/state/index.js';
 import { type FencedStore, RestoreFences } from '../contract/index.js';
 import {
   checkKey,
@@ -176,8 +176,8 @@ export class ValueWriter {
   #isLarge(operation: WriteOperation): boolean {
     if (operation.type !== 'put' || operation.value.length <= this.#deps.inlineBytesMax)
       return false;
-    // A shard reads its floors without the devices.
-    return !isVersionFloor(operation.key);
+    // A shard reads its floors and clears without the devices.
+    return !isVersionFloor(operation.key) && !isClearRecord(operation.key);
   }
 
   #writeLarge(

@@ -4,6 +4,13 @@
  */
 
 export {
+  type ClearRecord,
+  type ClearScope,
+  clearRecordKey,
+  decodeClearRecord,
+  putClearRecord,
+} from './clear-record.js';
+export {
   asNoCounter,
   type DecidedCommands,
   decideCommands,

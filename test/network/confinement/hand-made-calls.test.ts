@@ -267,6 +267,21 @@ for (const who of ['admin', 'shop'] as const) {
   });
 }
 
+test('a client records no clear of reserved keys, of shard 0, or of a shard twice', async () => {
+  const own = { gte: b('!shop!a'), lt: b('!shop!b') };
+  for (const who of ['admin', 'shop'] as const) {
+    const caller = await cluster.atLeader(who, 1);
+    const record = (shards: readonly number[], range: typeof own) => {
+      const marks = shards.map((shard) => ({ shard, upTo: 1 }));
+      return outcomeOf(caller.call(methods.recordClear, marks, range));
+    };
+    assert.is(await record([1, 2], { ...own, lt: Buffer.alloc(20, 0xff) }), denied);
+    assert.is(await record([1, 0], own), denied);
+    assert.is(await record([1, 1], own), 'THEMIS_MESSAGE_INVALID');
+    assert.is(await record([1, 2], own), 'served');
+  }
+});
+
 test('a part whose last write would exceed a limit is refused before the commit', async () => {
   const keyAt = (shard: number, suffix = '') => {
     const tags = Array.from({ length: 64 }, (_, at) => `!shop!{limit${at}}`);

@@ -269,6 +269,7 @@ function coordinator(recorder: Recorder): never {
       onVersion?.(300);
       return name === 'a' ? null : conflict;
     },
+    recordClear: async () => undefined,
     outcomeOf: async (name: string) => ({ failure: name === 'a' ? null : conflict, knownMs: 8 }),
     arbiterOf: () => arbiter(recorder),
   });

@@ -41,6 +41,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   writeInSession: 'writeSession:200 <a> <b>',
   writeValuesInSession: 'writeSession:200 <a> <c> manifest:<manifest>',
   clearUpTo: '{gte:<a> lt:<z> reverse:true} <a> <none> <empty>',
+  recordClear: '{gte:<a> lt:<z> reverse:true}',
   slotEntries: '{gt:<a>}',
   clearSlots: '{gt:<a>}',
   trackReads: '<a> <none> <empty> {gte:<a>}',

@@ -208,6 +208,10 @@ const commitSteps: Steps = {
     return read;
   },
   lease: () => coordinator.arbiterOf(130).ask({ kind: 'acquire' } as never),
+  'record a clear': () => {
+    const marks = [130, 2].map((number) => ({ shard: number, upTo: 300 + number }));
+    return coordinator.recordClear(marks, range);
+  },
   'status of a lease': () => coordinator.arbiterOf(130).statusOf('job'),
 };
 

@@ -1,7 +1,7 @@
 /** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
 
 import { groupOf, SlotMap, shardTitle } from '../../../protocols/metadata/index.js';
-import { harmless, invalid, Undo } from '../../../runtime/base/index.js';
+import { harmless, invalid, isLeaderLost, Undo } from '../../../runtime/base/index.js';
 import {
   checkReplicasObjective,
   limits,
@@ -79,10 +79,7 @@ async function openAll(
   undo.add(await backend.lock(options.location));
   const { manifest, isManifestLost } = await findOrCreate(backend, options);
   checkReplicasObjective(options.slo, manifest.nodes);
-  const lost = options.readOnly
-    ? 'The file cluster was lost. An open without readOnly writes it again.'
-    : 'The file cluster was lost and was written again.';
-  const findings: string[] = isManifestLost ? [lost] : [];
+  const findings: string[] = isManifestLost ? [lostManifestText(options)] : [];
   const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
   const telemetry = nodeTelemetry(manifest.groups, backend, 'database');
@@ -133,9 +130,16 @@ async function openAll(
   await store.watches.fixRuns();
   const ends = start.originalEnds;
   if (manifest.state !== 'creating') await beginRuns(store.watches, ends, backend, options);
+  await finishClears(cluster, backend.timers);
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;
+}
+
+function lostManifestText({ readOnly }: ValidatedOptions): string {
+  return readOnly
+    ? 'The file cluster was lost. An open without readOnly writes it again.'
+    : 'The file cluster was lost and was written again.';
 }
 
 function recordNewManifest(backend: Backend, options: ValidatedOptions): void {
@@ -170,6 +174,23 @@ async function whenSettled(cluster: Cluster, timers: Timers): Promise<void> {
     if (cluster.numbers.every(isSettled)) return;
     await pause(timers, settlePollMs);
   }
+}
+
+/** Finishes the clears that a crash has interrupted, so that no read sees them half done. */
+async function finishClears(cluster: Cluster, timers: Timers): Promise<void> {
+  const finish = async (group: number): Promise<void> => {
+    for (let leftMs: number = limits.settleAtOpenMs; leftMs > 0; leftMs -= settlePollMs) {
+      const leader = cluster.leaderOf(group);
+      const ballot = leader?.log.ballot;
+      if (leader?.barriers.settle() === true) {
+        // After any other error, the leader retries in the background.
+        const isLost = await leader.store.clears.finish().then(() => false, isLeaderLost);
+        if (!isLost && leader.log.ballot === ballot) return;
+      }
+      await pause(timers, settlePollMs);
+    }
+  };
+  await Promise.all(cluster.numbers.slice(1).map(finish));
 }
 
 /** All nodes share the threads, the cache and the options of the store. */

@@ -4,7 +4,13 @@
  */
 
 import type { CallPolicy } from '../../../network/resilience/index.js';
-import { groupOf, type NodeRecord, slotOf } from '../../../protocols/metadata/index.js';
+import {
+  clusterLevel,
+  featureLevel,
+  groupOf,
+  type NodeRecord,
+  slotOf,
+} from '../../../protocols/metadata/index.js';
 import { ByteQueue, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { KindNumber } from '../../../runtime/slo/index.js';
@@ -58,6 +64,7 @@ export class NodeStore extends RoutedStore {
         refresh: () => node.gossip.round(),
       },
       form: 'node',
+      isUpgraded: () => clusterLevel(node.record.current) >= featureLevel,
       commitCalls: engine.monitor.calls,
       writeLimits: node.environment.archiver?.backpressure,
     });

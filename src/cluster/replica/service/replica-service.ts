@@ -440,7 +440,9 @@ export class ReplicaService implements ShardService {
 
   clear(upTo: number, what: KeyRange | readonly Uint8Array[], client?: string): Promise<number> {
     const { backend, group: shard } = this.#host;
-    return this.#readOwned((store) => {
+    return this.#read((store) => {
+      // A split waits for the clears that have begun, so the generation is checked only here.
+      this.#owning();
       const clear = () => store.clearUpTo(what, upTo);
       return this.#calls.cleared(recordedClear(backend, { shard, what, client }, clear));
     });

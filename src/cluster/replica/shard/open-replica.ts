@@ -89,6 +89,8 @@ export interface HostedDeps
   readonly peerOf: (shard: number) => TransactionPeer;
   /** The newest slot map that the node knows. */
   readonly slots: () => SlotMap | null;
+  /** Whether all nodes of the cluster have this release. */
+  readonly isUpgraded: () => boolean;
   /** Set for a read-only copy: expired values are hidden, but not deleted. */
   readonly isReadOnly?: boolean;
   /** Absent where the open of the whole store begins the runs. */
@@ -227,6 +229,10 @@ export class OpenReplica implements StoreReplica {
 
   writesRefused(session?: number): void {
     this.#sessions.refused(session);
+  }
+
+  recordsClears(): boolean {
+    return this.#deps.isUpgraded();
   }
 
   applied(): void {
@@ -437,6 +443,7 @@ export class OpenReplica implements StoreReplica {
     if (this.#isClosed) return;
     this.log.resumeAll();
     this.store.expiries.stop();
+    this.store.clears.stop();
     this.#values.upkeep.stop();
     this.#cache.pause();
     this.#sessions.refused();
@@ -546,6 +553,7 @@ export class OpenReplica implements StoreReplica {
     this.#servedBallot = ballot;
     this.#cache.resume();
     if (this.#deps.isReadOnly !== true) this.store.expiries.start();
+    this.store.clears.start();
     this.#values.upkeep.start(this.#values.inUse);
     participant.start(peerOf);
     serves();

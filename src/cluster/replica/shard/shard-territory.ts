@@ -168,16 +168,20 @@ export class ShardTerritory {
   /**
    * Begins the next generation, without these slots. Calls for the former generation are refused at
    * once. Resolves when the change is committed and no transaction of the former generation holds a
-   * lock. Idempotent.
+   * lock, and no clear is unfinished. Idempotent.
    */
   async end(generation: number, slots: readonly number[]): Promise<number> {
     const { log, confirm } = this.#deps;
-    const { committer } = this.#deps.store;
+    const { committer, clears } = this.#deps.store;
+    // Calls are still served during this wait, which may be long.
+    if (clears.isBusy) await clears.finish();
     const former = this.#current;
     const { ballot } = log;
     if (former.generation < generation) await this.#begin(former, generation, slots);
     await committer.allProposed();
     while (!this.#isQuiet) await pause(this.#deps.backend.timers, pollMs);
+    // The next owner gives the keys new versions, which no mark of a clear would cover.
+    await clears.finish();
     const last = log.proposedIndex;
     await committer.whenCommitted(last);
     await confirm();

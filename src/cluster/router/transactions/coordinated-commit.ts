@@ -52,7 +52,7 @@ export function coordinate(
   return writeLimits.commits.run(bytes, commit).catch(asRefusal);
 }
 
-function ownReplica(shard: number, routeTo: RouteTo): ShardService {
+export function ownReplica(shard: number, routeTo: RouteTo): ShardService {
   const own = routeTo(shard).leader.services.find(({ isRemote }) => !isRemote);
   if (own === undefined) throw notLeader(null);
   return own;

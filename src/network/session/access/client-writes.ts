@@ -118,10 +118,11 @@ export function checkClientCall(method: SessionMethod & { name: string }, body: 
   if (method.right === 'node') {
     throw new ThemisError('THEMIS_PERMISSION_DENIED', `Only nodes may call ${method.name}.`);
   }
-  if (method.changes !== 'shard') return;
+  const isClear = method.name === 'clearUpTo' || method.name === 'recordClear';
+  if (method.changes !== 'shard' && !isClear) return;
   // A search costs less than decoding. A range without an end has no such bytes.
   const bytes = bufferOf(body.bytes.subarray(body.at, body.at + body.left));
-  if (method.name !== 'clearUpTo' && !bytes.includes(reservedKeysStart)) return;
+  if (!isClear && !bytes.includes(reservedKeysStart)) return;
   checkClientTargets(targetsOf(method, body));
 }
 

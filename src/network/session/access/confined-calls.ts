@@ -358,6 +358,12 @@ export class ConfinedCalls {
         this.#requireListed(shard);
         return run(methods.clearUpTo, shard, version, narrowed);
       },
+      recordClear: (marks, range) => {
+        const narrowed = this.#withoutNextKey(range);
+        this.#checkArgument(methods.recordClear, 1, narrowed);
+        for (const { shard } of marks) this.#requireListed(shard);
+        return run(methods.recordClear, marks, narrowed);
+      },
       openCut: (number, range) => {
         if (range !== null) this.#checkScan([{ kind: 'range', range }]);
         return run(methods.openCut, number, range);

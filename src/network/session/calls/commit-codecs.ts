@@ -8,6 +8,7 @@
  * written whenever a later field is.
  */
 
+import { groupOf } from '../../../protocols/metadata/index.js';
 import {
   type CommandOperation,
   type CommitRequest,
@@ -36,7 +37,11 @@ import {
   varintOrNull,
 } from '../../../runtime/codec/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { CommitOutcome, TransactionCommit } from '../../../store/contract/index.js';
+import type {
+  CommitOutcome,
+  ShardMarks,
+  TransactionCommit,
+} from '../../../store/contract/index.js';
 import { type AnswerCodec, answerOf, orDone, readError, writeError } from '../../frames/index.js';
 import { expiry, operations, trailing, trailingFlag } from './codecs.js';
 
@@ -134,6 +139,23 @@ export const commitRequest = fields<CommitRequest>({
 
 export const partEnd = fields<PartEnd>({ transaction: text, isCommitted: flag });
 export const shardList = listOf(varint);
+
+/** The shards come first, as in a commit; then the version of each. */
+export const shardMarks: Codec<ShardMarks> = {
+  write: (body, marks) => {
+    shardList.write(
+      body,
+      marks.map(({ shard }) => shard),
+    );
+    for (const { upTo } of marks) body.varint(upTo);
+  },
+  read: (body) => {
+    const shards = shardList.read(body);
+    const isValid = shards.length > 0 && new Set(shards.map(groupOf)).size === shards.length;
+    if (!isValid) throw malformed('A clear must name each of its shards once.');
+    return shards.map((shard) => ({ shard, upTo: body.varint() }));
+  },
+};
 
 export const heldExpiries = fields<HeldExpiries>({ spans: listOf(keySpan), expiresMs: varint });
 

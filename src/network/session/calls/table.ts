@@ -271,6 +271,7 @@ export const methods = {
   ),
   mark: row(32, write.open, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
   clearUpTo: row(33, write.custom, [shard, version, a.rangeOrKeys], aNumber, writes),
+  recordClear: row(233, write.custom, [plain(t.shardMarks), range], done, commits),
 
   // Writes that the leader checks: see router/routes/command-sender.ts.
   openCommands: row(164, both.custom, [shard], answerOf(commandSession), {

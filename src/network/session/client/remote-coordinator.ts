@@ -19,6 +19,7 @@ export function remoteCoordinator(connect: () => Caller, answered: Answered): No
       return answered((caller) => caller.call(method, transaction));
     },
     outcomeOf: callOf(answered, methods.commitOutcome),
+    recordClear: callOf(answered, methods.recordClear),
     arbiterOf: (shard) => remoteArbiter(answered, shard),
   };
 }

@@ -61,6 +61,7 @@ export function coordinatorHandlers(
       return (await commit({ ...transaction, onVersion })) ?? version;
     },
     commitOutcome: (name) => coordinator().outcomeOf(name),
+    recordClear: (marks, range) => coordinator().recordClear(marks, range),
     openCut: (number, range) => {
       // The drain would not wait for this cut. The client takes this node for a leader.
       if (drains?.hasHandedOver() === true) throw notLeader(null);
@@ -87,9 +88,8 @@ export function coordinatorHandlers(
       await cursor?.check();
       const shardCuts =
         cursor === undefined ? await cutAt(number).use(async (cut) => cut.shardCuts()) : [];
-      return (
-        drains?.isDraining() === true || shardCuts.some(({ node }) => drains?.isDraining(node))
-      );
+      if (drains === undefined) return false;
+      return drains.isDraining() || shardCuts.some(({ node }) => drains.isDraining(node));
     },
   });
   return { ...handlers, [methods.readCut.number]: readCut };

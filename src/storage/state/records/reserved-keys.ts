@@ -34,6 +34,19 @@ export const sagaKeysStart = reservedKey('saga/');
 /** Prefix of the records of cross-shard transactions. */
 export const transactionKeysStart = reservedKey('transaction/');
 
+/** The key that a plain store has while it has records of clears. */
+export const clearsFlagKey = reservedKey('unfinished-clear');
+
+/** The records of the clears that have begun in a shard: see unfinished-clears.ts. */
+export const clearKeys = {
+  gte: reservedKey('unfinished-clear/'),
+  lt: reservedKey('unfinished-clear0'),
+};
+
+export function isClearRecord(key: Uint8Array): boolean {
+  return beginsWith(key, clearKeys.gte);
+}
+
 /** The keys of empty records, one for each time that a shard has discarded lost ranges. */
 export const discardKeys = { gte: reservedKey('unrecovered/'), lt: reservedKey('unrecovered0') };
 

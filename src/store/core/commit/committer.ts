@@ -53,6 +53,7 @@ import type { Timers } from '../../../runtime/io/index.js';
 import {
   commandHeaderBytes,
   indexLapsed,
+  isClearRecord,
   isExpiryCommand,
   isRestoreGate,
   isVersionFloor,
@@ -107,6 +108,8 @@ export interface CommitterOptions {
   readonly sessionRefused?: (session: number) => void;
   /** Called with the expiry time of each proposed value that has one. */
   readonly expiring: (expiresMs: number) => void;
+  /** Called with the key of each proposed record of a clear. */
+  readonly clearRecorded?: (key: Uint8Array) => void;
   /** Whether writes with a TTL must wait; call `roomFreed` when that ends. Default: never. */
   readonly holdsExpiring?: () => boolean;
   /** Whether the state waits for disk space, and so frees no room in the ring. Default: never. */
@@ -515,6 +518,7 @@ export class Committer {
       if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);
       if (isVersionFloor(key)) this.floorWrites++;
       if (isRestoreGate(key)) this.restoreGates[type === 'del' ? 'delete' : 'add'](nameOf(key));
+      if (isClearRecord(key) && type === 'put') this.#options.clearRecorded?.(key);
       at = next;
     }
     if (isExpiryCommand(memory, offset)) indexLapsed(this.pending, memory, offset, index);

@@ -506,12 +506,21 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   await blobs.openIfUsed();
   watchDisk(opening, served, store, checkpoint);
   await store.listen();
-  if (options.readOnly) return store;
+  if (options.readOnly) return withoutClearedKeys(store, state);
   await settleDamage(opening, served, store, checkpoint);
   // The log measures free space only after a write, but health() must report a full disk at once.
   if (isShortOfSpace(backend.fileSystem, options.location, 2)) await wal.makeRoom();
   store.expiries.start();
+  store.clears.start();
+  await store.clears.finishOrRetry();
   startUpkeep(opening, served, store, checkpoint);
+  return store;
+}
+
+async function withoutClearedKeys(store: PlainStore, state: OpenState): Promise<PlainStore> {
+  const whenApplied = () => state.client.whenApplied(store.committedIndex);
+  const onFailure = harmless('the other keys of a damaged store must stay readable');
+  await store.clears.finishIn(state.store, whenApplied).catch(onFailure);
   return store;
 }
 

@@ -61,7 +61,7 @@ import { eraseState, lostKeys, repairedState } from '../erasure/state-erasure.js
 import type { WatchHistory } from '../log/watch-history.js';
 import type { EngineMetrics } from '../metrics/metric-catalog.js';
 import { Metrics } from '../metrics/metrics.js';
-import { clearEntries, recordedClear } from '../shard/clear-entries.js';
+import { recordedClear } from '../shard/clear-entries.js';
 import { decideAtShard } from '../shard/shard-commands.js';
 import { Store, type StoreDeps } from '../shard/store.js';
 import type { StateAudit } from '../upkeep/state-audit.js';
@@ -224,8 +224,8 @@ export class PlainStore extends Store implements PublicStore {
   }
 
   /**
-   * Deletes up to `limit` keys that a range has at the call, in bounded batches. Each batch is
-   * atomic, the whole is not. Later writes are kept.
+   * Deletes up to `limit` keys that a range has at the call, in bounded batches. Readers can
+   * see a part of them. Later writes are kept. See unfinished-clears.ts.
    */
   clear(range: KeyRange, limit: number, version?: number, beforeSend?: () => void): Promise<void> {
     this.#count.clear.inc();
@@ -237,7 +237,7 @@ export class PlainStore extends Store implements PublicStore {
         const markedAt = await marking;
         const cursor = this.cursor(range, version ?? this.committedIndex);
         if (limit !== Number.POSITIVE_INFINITY) marked();
-        return clearEntries(this, this.#deps.metrics, { range, cursor, upTo: markedAt, limit });
+        return this.clears.clear({ range, cursor, upTo: markedAt, limit }, version);
       };
       const cleared = recordedClear(this.#deps.backend, { shard: null, what: range }, clear);
       return cleared.then(() => undefined);

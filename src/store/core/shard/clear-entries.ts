@@ -29,14 +29,14 @@ import type { Committer } from '../commit/committer.js';
 import type { EngineMetrics } from '../metrics/metric-catalog.js';
 import type { StoreShard } from './store-shard.js';
 
-interface ClearedStore {
+export interface ClearedStore {
   readonly committer: Committer;
   readonly reader: Pick<VersionedReader, 'newestVersions'>;
   readonly transactionShard: Pick<StoreShard, 'termIndex' | 'proposedVersion'>;
   readonly ballot: number;
 }
 
-interface ClearedRange {
+export interface ClearedRange {
   readonly range: KeyRange;
   /** A cursor over `range`. */
   readonly cursor: StoreCursor;
@@ -51,24 +51,39 @@ const keysMax = 1000;
 const keyBytesMax = 64 * KiB;
 const keysOnly: EntryForm = { keys: 'bytes', values: 'unused' };
 
-/** Deletes the first `limit` keys of the cursor, and closes it. Returns the number deleted. */
+interface KeyBatch {
+  readonly keys: Uint8Array[];
+  /** The cursor has ended. */
+  readonly isLast: boolean;
+}
+
+/**
+ * Deletes the first `limit` keys of the cursor, and closes it. Returns the number deleted. Unless
+ * one command deletes all those keys, it first awaits `record`, with a range of exactly them.
+ */
 export async function clearEntries(
   store: ClearedStore,
   metrics: EngineMetrics,
-  { range, cursor, upTo, limit }: ClearedRange,
+  cleared: ClearedRange,
+  record: (range: KeyRange) => Promise<void>,
 ): Promise<number> {
+  const { range, cursor, upTo, limit } = cleared;
   const rest = new UnwrittenRest(store, range, upTo);
   let deleted = 0;
-  const deleteBatch = async (keys: readonly Uint8Array[]): Promise<void> => {
-    const isDeleted = await rest.tryToDelete(metrics, keys);
-    deleted += isDeleted ? keys.length : await deleteOlder(store, metrics, keys, upTo);
-  };
+  let isRecorded = false;
   try {
     for (let left = limit; left > 0;) {
-      const keys = await nextKeys(cursor, Math.min(left, keysMax));
+      const { keys, isLast } = await nextKeys(cursor, left);
       if (keys.length === 0) break;
-      left -= keys.length;
-      await inFittingBatches(keys, deleteBatch);
+      left = isLast ? 0 : left - keys.length;
+      await inFittingBatches(keys, async (batch) => {
+        if (!isRecorded && (left > 0 || batch !== keys)) {
+          await record(await limitedRange(cleared, keys, left));
+          isRecorded = true;
+        }
+        const isDeleted = await rest.tryToDelete(metrics, batch);
+        deleted += isDeleted ? batch.length : await deleteInOne(store, metrics, batch, upTo);
+      });
     }
   } finally {
     rest.end();
@@ -77,18 +92,39 @@ export async function clearEntries(
   return deleted;
 }
 
+/** The range of the `first` keys, and of the next `left` keys. The cursor keeps its position. */
+async function limitedRange(
+  { range, cursor, limit }: ClearedRange,
+  first: readonly Uint8Array[],
+  left: number,
+): Promise<KeyRange> {
+  if (limit === Number.POSITIVE_INFINITY) return range;
+  const start = must(first[0], 'a batch has a key');
+  let end = first.at(-1) ?? start;
+  let next: Uint8Array | undefined;
+  for (let unread = left; unread > 0;) {
+    const { keys, isLast } = await nextKeys(cursor, unread);
+    next ??= keys[0];
+    end = keys.at(-1) ?? end;
+    unread = isLast ? 0 : unread - keys.length;
+  }
+  if (next !== undefined) cursor.seek(next);
+  return range.reverse === true ? { gte: end, lte: start } : { gte: start, lte: end };
+}
+
 /** Joins several pages, since a page of long values has few keys. None only at the end. */
-async function nextKeys(cursor: StoreCursor, count: number): Promise<Uint8Array[]> {
+export async function nextKeys(cursor: StoreCursor, limit = keysMax): Promise<KeyBatch> {
+  const count = Math.min(limit, keysMax);
   const keys: Uint8Array[] = [];
   for (let bytes = 0; keys.length < count && bytes < keyBytesMax;) {
     const entries = await nextIn(cursor, keysOnly, count - keys.length);
-    if (entries.length === 0) break;
+    if (entries.length === 0) return { keys, isLast: true };
     for (const [key] of entries) {
       keys.push(key as Uint8Array);
       bytes += key.length;
     }
   }
-  return keys;
+  return { keys, isLast: false };
 }
 
 /** Follows the writes after a version, until one may have reached the rest of a cleared range. */
@@ -149,11 +185,29 @@ export async function deleteOlder(
 ): Promise<number> {
   let total = 0;
   await inFittingBatches(keys, async (batch) => {
-    let deleted: number | null = null;
-    while (deleted === null) deleted = await tryToDelete(store, metrics, batch, upTo);
-    total += deleted;
+    total += await deleteInOne(store, metrics, batch, upTo);
   });
   return total;
+}
+
+/** `deleteOlder` in one command. Throws THEMIS_BATCH_TOO_LARGE. */
+async function deleteInOne(...asked: Parameters<typeof tryToDelete>): Promise<number> {
+  let deleted: number | null = null;
+  while (deleted === null) deleted = await tryToDelete(...asked);
+  return deleted;
+}
+
+/** Those of the keys that have a value which was not written after version `upTo`. */
+export async function olderOf(
+  { reader }: ClearedStore,
+  keys: readonly Uint8Array[],
+  upTo: number,
+): Promise<Uint8Array[]> {
+  const versions = await reader.newestVersions(keys);
+  return keys.filter((_, at) => {
+    const version = must(versions[at], 'one for each key');
+    return version > 0 && version <= upTo;
+  });
 }
 
 /** Returns null, and deletes nothing, if one of the keys was written concurrently. */
@@ -163,12 +217,11 @@ async function tryToDelete(
   keys: readonly Uint8Array[],
   upTo: number,
 ): Promise<number | null> {
-  const { committer, reader } = store;
+  const { committer } = store;
   const { recentWrites } = committer;
   const begun = committer.beginTransaction();
   try {
-    const versions = await reader.newestVersions(keys);
-    const old = keys.filter((_, at) => must(versions[at], 'one for each key') <= upTo);
+    const old = await olderOf(store, keys, upTo);
     if (old.length === 0) return 0;
     const reads = { keys: old.map(nameOf), spans: [] };
     const isUnchanged = () => recentWrites.isUnchanged(begun.version, reads);
@@ -213,6 +266,8 @@ interface RecordedClear {
   readonly what: KeyRange | readonly Uint8Array[];
   /** The name and address of a caller in another process. */
   readonly client?: string | undefined;
+  /** Default: now. */
+  readonly beganMs?: number;
 }
 
 /**
@@ -221,10 +276,10 @@ interface RecordedClear {
  */
 export async function recordedClear(
   { events, clock }: Pick<Backend, 'events' | 'clock'>,
-  { shard, what, client }: RecordedClear,
+  { shard, what, client, beganMs = clock.wallMs() }: RecordedClear,
   clear: () => Promise<number>,
 ): Promise<number> {
-  const began = new Date(clock.wallMs()).toISOString();
+  const began = new Date(beganMs).toISOString();
   const range: KeyRange = Array.isArray(what) ? {} : (what as KeyRange);
   const [from, to] = [keyText(range.gte ?? range.gt), keyText(range.lte ?? range.lt)];
   const place = shard === null ? '' : ` in shard ${shard}`;

@@ -53,10 +53,10 @@ import { ReadHorizon } from '../commit/read-horizon.js';
 import type { OperationsAt } from '../commit/write-queues.js';
 import type { EngineMetrics } from '../metrics/metric-catalog.js';
 import type { Checkpoint } from '../upkeep/checkpoint.js';
-import { clearEntries, deleteOlder } from './clear-entries.js';
 import { ShardSpace } from './shard-space.js';
 import { type ReadChanges, StoreChanges } from './store-changes.js';
 import { StoreShard } from './store-shard.js';
+import { type ClearingReplica, UnfinishedClears } from './unfinished-clears.js';
 
 export interface StoreDeps {
   readonly backend: Backend;
@@ -96,7 +96,7 @@ export interface StoreBlobs extends BlobSink {
 }
 
 /** The replica of a shard adds leadership, slots and sessions to its store. */
-export interface StoreReplica {
+export interface StoreReplica extends ClearingReplica {
   /** Resolves when the replica has confirmed its leadership. */
   confirm(): Promise<unknown>;
   /** A split leaves keys in the state that another shard owns. */
@@ -135,6 +135,7 @@ export class Store {
   readonly reader: VersionedReader;
   /** Its owner starts it: a plain store at the open, a replica whenever it begins to lead. */
   readonly expiries: ExpirySweeper;
+  readonly clears: UnfinishedClears;
   readonly horizon: ReadHorizon;
   readonly feed: StoreChanges;
   readonly space: ShardSpace;
@@ -159,6 +160,7 @@ export class Store {
         replica?.writesRefused();
       },
       sessionRefused: (session) => replica?.writesRefused(session),
+      clearRecorded: (key) => this.clears.recorded(key),
     });
     this.committer = committer;
     this.expiries = expiries;
@@ -175,6 +177,9 @@ export class Store {
     const checkOwned: StoreShard['checkOwned'] = (written) =>
       replica?.territory.checkOwned(written);
     this.transactionShard = new StoreShard(this, { ...parts, confirm, checkOwned });
+    const cursor = (range: KeyRange, ownedAt: number) =>
+      this.cursor(range, this.committedIndex, undefined, ownedAt);
+    this.clears = new UnfinishedClears({ backend, metrics, replica, store: this, cursor });
   }
 
   /** The simulator calls this after every step; production never does. */
@@ -273,14 +278,14 @@ export class Store {
 
   /** Deletes keys that were not written after version `upTo`; resolves with their number. */
   clearUpTo(what: KeyRange | readonly Uint8Array[], upTo: number): Promise<number> {
-    const { metrics, replica } = this.#deps;
+    const { replica } = this.#deps;
     replica?.territory.checkNotRestoring();
     if (isKeyList(what)) {
       replica?.territory.checkOwned(what.map((key) => ({ key })));
-      return deleteOlder(this, metrics, what, upTo);
+      return this.clears.clearKeys(what, upTo);
     }
     const cursor = this.cursor(what, this.#deps.log.committedIndex);
-    return clearEntries(this, metrics, { range: what, cursor, upTo, limit: Infinity });
+    return this.clears.clear({ range: what, cursor, upTo, limit: Infinity });
   }
 
   getSync(key: Uint8Array, version = this.#deps.log.committedIndex): Buffer | undefined {
@@ -493,6 +498,7 @@ export class Store {
   async stop(): Promise<void> {
     const { state, blobs, checkpoint } = this.#deps;
     this.expiries.stop();
+    this.clears.stop();
     this.feed.close();
     await state.client.stopWaiting();
     await this.writer.close();
@@ -546,11 +552,12 @@ export class Store {
     range: KeyRange,
     version: number,
     hasExpired = this.reader.hasExpired,
+    ownedAt = version,
   ): StoreCursor {
     const cursor =
       this.#newestCursor(range, version, hasExpired) ??
       this.#snapshotCursor(range, version, hasExpired);
-    return this.#deps.replica?.territory.shown(cursor, version) ?? cursor;
+    return this.#deps.replica?.territory.shown(cursor, ownedAt) ?? cursor;
   }
 
   #newestCursor(range: KeyRange, version: number, hasExpired: HasExpired): StoreCursor | null {

@@ -63,12 +63,17 @@ async function clear(scene: Scene): Promise<{ deleted: number; versionsRead: num
     return entries.splice(0, count);
   };
   void committer.writeAt(() => []);
-  const cleared = clearEntries(store, defineMetrics(new MetricsArena()), {
-    range: { gte: Buffer.from('k'), lt: Buffer.from('l'), reverse },
-    cursor: { nextv, seek: () => undefined, close: async () => undefined },
-    upTo: 1,
-    limit: Number.POSITIVE_INFINITY,
-  });
+  const cleared = clearEntries(
+    store,
+    defineMetrics(new MetricsArena()),
+    {
+      range: { gte: Buffer.from('k'), lt: Buffer.from('l'), reverse },
+      cursor: { nextv, seek: () => undefined, close: async () => undefined },
+      upTo: 1,
+      limit: Number.POSITIVE_INFINITY,
+    },
+    async () => undefined,
+  );
   for (let batch = 1; committer.hasProposals; batch++) {
     await new Promise((resolve) => setImmediate(resolve));
     if (batch === 2) write(scene.whileCommitted);
