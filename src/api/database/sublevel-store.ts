@@ -17,7 +17,7 @@ import type {
   Transactions,
   TransactionWork,
 } from '../../protocols/transaction/index.js';
-import { invalid, isThemisError } from '../../runtime/base/index.js';
+import { invalid, isThemisError, unpoolFields } from '../../runtime/base/index.js';
 import { far } from '../../storage/state/index.js';
 import type { BlobSource, PublicStore } from '../../store/contract/index.js';
 import type { StoreWatches } from '../../store/watch/index.js';
@@ -182,7 +182,7 @@ function watchesIn(keys: SublevelKeys, watches: StoreWatches): StoreWatches {
       return watches.history;
     },
     open: (range, since) => {
-      const stream = watches.open(keys.range(range), since);
+      const stream = watches.open(unpoolFields({ ...keys.range(range) }), since);
       return {
         get position() {
           return stream.position;

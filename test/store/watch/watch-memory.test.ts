@@ -117,13 +117,18 @@ test('watches within one bound get each commit once, at any positions and speeds
   const property = fc.asyncProperty(sizes, readers, async (values, watches) => {
     const log = new WatchedLog();
     for (const bytes of values.slice(0, 40)) log.put(bytes);
-    const reads = watches.map(([after, turns]) => {
-      return readUpTo(log.watch(after), after, values.length, turns);
+    let reading = watches.length;
+    const reads = watches.map(async ([after, turns]) => {
+      const watch = log.watch(after);
+      await readUpTo(watch, after, values.length, turns).finally(() => reading--);
+      watch.close();
     });
     const write = async () => {
-      for (const [at, bytes] of values.slice(40).entries()) {
-        if (at % 5 === 0) for (let turn = 0; turn < 10; turn++) await setImmediate();
-        log.put(bytes);
+      // It writes on, so that a watch that has skipped the last commits gets a wrong one.
+      for (let at = 40; at < values.length || reading > 0; at++) {
+        if (at % 5 === 0 || at > values.length)
+          for (let turn = 0; turn < 10; turn++) await setImmediate();
+        log.put(values[at] ?? 0);
       }
     };
     await Promise.all([...reads, write()]).finally(() => log.watches.close());
@@ -131,7 +136,7 @@ test('watches within one bound get each commit once, at any positions and speeds
     assert.ok(log.memory.peak <= bytesMax + pageCommands * 21 * KiB, `${log.memory.peak} bytes`);
     assert.is(log.memory.bytes, 0);
   });
-  await fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20, endOnFailure: true });
 });
 
 test('watches that stop reading keep within the bound, and delay no other', async () => {
