@@ -45,6 +45,15 @@ export const waitBugs: readonly PlantedBug[] = [
     expects: 'a position that arrives after its index',
   },
   {
+    name: 'waits: a retired leader keeps its waits until it is closed',
+    file: 'src/cluster/replica/host/shard-host.js',
+    find: `this.#replica?.leadershipLost();
+        this.#committedIndex = 0;`,
+    replace: 'this.#committedIndex = 0;',
+    test: quietWaits,
+    expects: 'a leader that is retired ends its waits',
+  },
+  {
     name: 'waits: a closed state accepts waits',
     file: 'src/store/core/apply/state-client.js',
     find: 'this.#hasLoopEnded = true;',

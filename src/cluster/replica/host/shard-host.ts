@@ -439,6 +439,8 @@ export class ShardHost implements GroupListener {
     const emptied = replica.emptied(epoch);
     const records = [firstRecord(emptied)];
     this.driver.addGroup({ group: this.group, recovered: emptied, listener: this, records });
+    // A leader that was cut off may still have had its role, and a replaced group reports no loss.
+    this.#replica?.leadershipLost();
     this.#committedIndex = 0;
     this.#sessions = new WriteSessionTable();
     await this.driver.whenJournalled(this.group);

@@ -75,6 +75,24 @@ test('every wait for a version that a deposed leader drops ends', async () => {
   await store.close();
 });
 
+test('a leader that is retired ends its waits before its disk has answered', async () => {
+  const [disk, network] = [newDisk(), new CutNetwork({ defer: setImmediate })];
+  const member = () => backendOnDisk(disk, disk.fileSystem, false);
+  const store = await openOnBackends(member, clusterOptions(), network);
+  const { driver, store: shard } = await store.cluster.whenServed(1);
+  network.cutNode = driver.self.node;
+  const host = must(store.cluster.nodes[network.cutNode - 1]?.hosts[1], 'the leader has one');
+  const journalled = Promise.withResolvers<void>();
+  driver.whenJournalled = () => journalled.promise;
+  const written = shard.committer.put(bytes('k'), bytes('dropped'));
+  const retired = host.retire(Number.MAX_SAFE_INTEGER);
+  const ended = await outcome(written);
+  journalled.resolve();
+  await retired;
+  await store.close();
+  assert.match(`${ended}`, /^THEMIS_(NOT_LEADER|OUTCOME_UNKNOWN)$/);
+});
+
 test('a write goes on when an overload by other shards has ended', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions({ shards: 2 }));
   const keyIn = (shard: number) => {
