@@ -55,10 +55,18 @@ export const copyBugs: readonly PlantedBug[] = [
   {
     name: 'a restored copy replaces the backup of an original that has gone on',
     file: 'src/store/backup/original-store.js',
-    find: "relationOf(present, heir.lineage) === 'past'",
-    replace: 'true',
+    find: "relationOf(present, heir.lineage) !== 'past'",
+    replace: 'false',
     test: 'test/store/backup/copies-model.test.js',
-    expects: 'no copy of a plain store replaces a backup',
+    expects: 'a restored copy of a plain store replaces a backup only as its successor',
+  },
+  {
+    name: 'a restored copy replaces the backup of an original that is closed',
+    file: 'src/store/backup/original-store.js',
+    find: 'form === formOfHeir',
+    replace: 'false',
+    test: 'test/store/backup/copies-model.test.js',
+    expects: 'a restored copy of a plain store replaces a backup only as its successor',
   },
   {
     name: 'a running original counts as lost',

@@ -4,8 +4,9 @@
  *
  *   that folder                                        another store with the backup in its past
  *   has no such store, or one too damaged to open      replaces the backup, as after a loss
- *   is closed, and the other has all its writes        replaces it, as after a conversion
  *   is open, or has writes that the other lacks        is refused
+ *   is closed, and the other is of another form        replaces it, as after a conversion
+ *   is closed, and the other is of the same form       is refused: it may be a test copy
  *   has the files that the other was copied from       is refused
  */
 import { codeOf, messageOf } from '../../runtime/base/index.js';
@@ -48,8 +49,13 @@ export async function whyOriginalKeeps(
     const present = await sourceOfStore(store, folder)
       .lineage()
       .finally(() => store.close());
-    if (relationOf(present, heir.lineage) === 'past') return null;
-    return `that store has writes that ${heir.folder} lacks`;
+    if (relationOf(present, heir.lineage) !== 'past') {
+      return `that store has writes that ${heir.folder} lacks`;
+    }
+    const [form, formOfHeir] = [writer, heir].map(
+      (one) => inspectFolder(fileSystem, one.folder).kind,
+    );
+    return form === formOfHeir ? `${heir.folder} was restored from that store` : null;
   } catch (error) {
     if (damageCodes.has(codeOf(error))) return null;
     if (codeOf(error) === 'LEVEL_LOCKED') return 'that store is still running';

@@ -123,7 +123,7 @@ class CopiesModel {
     });
     if (original === undefined || original === store) return 'replaced';
     if (original.id === store.id) return 'copy beside its original';
-    return isInPast(original, store) ? 'replaced' : 'original is ahead';
+    return isInPast(original, store) ? 'restored beside its original' : 'original is ahead';
   }
 
   /** From the backup, or from another store. */
@@ -202,7 +202,10 @@ for (const [name, , options] of forms) {
     assert.match(await backUp('staging', 'backup'), /has writes that/);
 
     cpSync(at('backup'), at('of-converted'), { recursive: true });
-    await restore(at('db'), at('converted'));
+    const [same, other] = 'replicas' in options ? [{ replicas: 3 }, {}] : [{}, { replicas: 3 }];
+    await restore(at('db'), at('twin'), { store: same });
+    assert.match(await backUp('twin', 'backup'), /was restored from that store/);
+    await restore(at('db'), at('converted'), { store: other });
     assert.equal(await backUp('converted', 'of-converted'), 'replaced');
 
     const files = readdirSync(at('db'), { recursive: true, encoding: 'utf8' });
