@@ -36,7 +36,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   'upgrade: node by node under load': upgradeNodeByNode,
   'upgrade: nodes catch up by snapshots of the other build': catchUpBySnapshots,
   'folder: processes of the two builds refuse each other': refuseEarlierOwner,
-  'folder: the release refuses a store that was upgraded': refuseUpgradedStores,
+  'folder: the release opens a store that this build has written to': goBackWithStores,
 };
 
 /** Each start of a node gets the flags. */
@@ -259,8 +259,7 @@ async function refuseEarlierOwner({ release, current }: Builds, root: string): P
   await next.run('close');
 }
 
-/** The release knows no runs, so it would give lower versions and lease tokens. */
-async function refuseUpgradedStores({ release, current }: Builds, root: string): Promise<void> {
+async function goBackWithStores({ release, current }: Builds, root: string): Promise<void> {
   for (const [name, options] of Object.entries({ plain: {}, replicas: { replicas: 3 } })) {
     const folder = join(root, name);
     const [old, next] = [new Application(release), new Application(current)];
@@ -270,9 +269,10 @@ async function refuseUpgradedStores({ release, current }: Builds, root: string):
     await next.run('open', folder, options);
     const ledger = await write(next, name);
     await next.run('close');
-    for (const readOnly of [false, true]) {
-      await assert.rejects(old.run('open', folder, { ...options, readOnly }), /the newer Themis/);
-    }
+    await old.run('open', folder, options);
+    await old.run('verify', versions, ledger);
+    Object.assign(ledger, await write(old, `${name}-back`));
+    await old.run('close');
     await next.run('open', folder, options);
     await next.run('verify', versions, ledger);
     await next.run('close');
