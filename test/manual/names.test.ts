@@ -75,7 +75,14 @@ test('every command line of the manual has a command, and flags of that command'
 });
 
 /** Flags of npm, esbuild, Helm and Node.js. */
-const foreignFlags = ['--ignore-scripts', '--external', '--set', '--wait', '--max-semi-space-size'];
+const foreignFlags = [
+  '--allow-net',
+  '--ignore-scripts',
+  '--external',
+  '--set',
+  '--wait',
+  '--max-semi-space-size',
+];
 /** Their flags belong to scripts of the repository. */
 const scriptPages = ['docs/internals/DEVELOPMENT.md', 'docs/internals/SIMULATION.md'];
 
