@@ -192,7 +192,7 @@ export class StateRenewal {
       this.#rebuilds++;
       this.#last = { why: why.message, from };
       this.#lastCause = { code: why.code, hints: why.hints, appliedIndex };
-      repair.stateSound();
+      repair.stateRebuilt();
       metrics.stateRebuilds.inc();
       const what = `it was rebuilt from ${from}: ${why.message}`;
       backend.events.repaired({ kind: 'state', path, what });

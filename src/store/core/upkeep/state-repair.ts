@@ -60,7 +60,7 @@ export class StateRepair {
     this.#found(error, error.message);
     this.#then(async () => {
       await this.#mark(error);
-      this.#deps.rebuild(error);
+      if (this.#cause === error) this.#deps.rebuild(error);
     });
   }
 
@@ -75,8 +75,14 @@ export class StateRepair {
     return this.#cause === null;
   }
 
-  /** Called when reads have switched to a rebuilt state, and when its tables are verified. */
-  stateSound(): void {
+  /** Called when reads have switched to a rebuilt state. */
+  stateRebuilt(): void {
+    // A compaction may have begun the rebuild, which then removes the marker before it is written.
+    if (this.#cause !== null) this.#then(() => this.#unmark());
+    this.#stateSound();
+  }
+
+  #stateSound(): void {
     this.#cause = null;
     this.#loss = null;
     this.#retry?.cancel();
@@ -123,6 +129,10 @@ export class StateRepair {
       await this.#deps.mark(damageBehind(cause)).catch(harmless('the damage is found again'));
   }
 
+  async #unmark(): Promise<void> {
+    await this.#deps.mark(null).catch(harmless('the next open rebuilds the state once more'));
+  }
+
   #found(cause: ThemisError, finding: string): void {
     this.#cause = cause;
     this.#deps.conditions.stateIs(damageBehind(cause).cause, finding);
@@ -138,7 +148,7 @@ export class StateRepair {
     // Sound blocks do not explain a wrong record, or versions of a key in the wrong order.
     if (losses.tables.length > 0 || damageBehind(cause).tables.length === 0) return;
     await this.#deps.mark(null);
-    this.stateSound();
+    this.#stateSound();
   }
 
   #retryLater(cause: ThemisError, leastMs: number): void {

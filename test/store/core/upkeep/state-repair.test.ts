@@ -31,4 +31,29 @@ for (const finder of ['read', 'compaction']) {
   });
 }
 
+test('a marker that is written while another rebuild ends does not outlast it', async () => {
+  const clock = new ManualClock();
+  const [marking, written] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const calls: unknown[] = [];
+  const repair = new StateRepair({
+    clock,
+    timers: memoryTimers(clock),
+    conditions: new FileConditions(),
+    mark: async (marked) => {
+      marking.resolve();
+      await written.promise;
+      calls.push(marked?.tables ?? null);
+    },
+    rebuild: () => void calls.push('rebuild'),
+    whenRebuilt: async () => undefined,
+    verify: async () => null,
+  });
+  repair.readFailed(damage);
+  await marking.promise;
+  repair.stateRebuilt();
+  written.resolve();
+  await repair.close();
+  assert.equal(calls, [[7], null]);
+});
+
 test.run();
