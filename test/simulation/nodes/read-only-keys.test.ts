@@ -55,15 +55,17 @@ async function counted(
   return (name: Probe | 'cut' | 'transaction') => counts.get(name) ?? 0;
 }
 
-/** `refused`: a pause refuses a part. A pause before the lock costs no attempt. */
-const directed: Record<string, { schedule: Step[]; refused: boolean }> = {
+/**
+ * `refused`: a pause refuses a part. A pause before the lock costs no attempt. It is absent where a
+ * read runs beside the commit, since that read may pause a shard at any moment.
+ */
+const directed: Record<string, { schedule: Step[]; refused?: boolean }> = {
   'a write before the commit': {
     schedule: ['overwrite', 'read', 'commit'],
     refused: false,
   },
   'a leader that is deposed in the read shard': {
     schedule: ['depose the leader of the read shard', 'overwrite', 'read', 'commit', 'read'],
-    refused: false,
   },
   'a cut that began before the commit': {
     schedule: [
@@ -95,7 +97,7 @@ for (const [name, { schedule, refused }] of Object.entries(directed)) {
     const countOf = await counted(races, () => schedule);
     assert.is(countOf('transaction'), races);
     assert.is(countOf('cut') > 0, schedule.includes('pause the read shard'));
-    assert.is(countOf('staging refused after a pause') > 0, refused);
+    if (refused !== undefined) assert.is(countOf('staging refused after a pause') > 0, refused);
   });
 }
 
