@@ -66,7 +66,8 @@ test('the put of a record takes one round trip, and its update two', () =>
       cluster.wait(call());
       return Math.floor((cluster.nowMs - startMs) / lateMs);
     };
-    cluster.wait(items.put({ id: 1 }));
+    // The first put adds the key's type to the definition, and the second reads that definition.
+    for (const id of [1, 2]) cluster.wait(items.put({ id }));
     for (const { address } of cluster.machines) cluster.land.delay('client', address, lateMs);
     const put = roundTripsOf(() => items.put({ id: 1 }));
     const update = roundTripsOf(() => items.update([1], (item) => item));
