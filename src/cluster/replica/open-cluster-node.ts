@@ -388,6 +388,7 @@ function createHost(
   const { groups } = node.membership;
   const { segmentBytes } = report;
   const isProcess = node.timedAt === 'replicas';
+  const mayRaiseVersions = node.membership.level !== undefined;
   const journal = async () => {
     const { position: limit } = await log.status();
     return { ...setting, stream: group, log: { directory: node.directory, segmentBytes, limit } };
@@ -435,7 +436,7 @@ function createHost(
       // An embedded cluster has one release.
       isUpgraded: () => !isProcess || clusterLevel(node.topology?.() ?? null) >= featureLevel,
       isReadOnly: options.readOnly,
-      runs: node.topology && new LeaderRuns(backend),
+      runs: node.topology && new LeaderRuns({ ...backend, mayRaiseVersions }),
       commandBytesMax: commandBytesMaxOf(report),
       blockBytesMax: blockBytesMaxOf(report),
       ringBytes: options.ringBytes,

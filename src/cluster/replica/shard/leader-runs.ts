@@ -18,7 +18,13 @@ import {
 } from '../../../storage/state/index.js';
 import type { Store } from '../../../store/core/index.js';
 
-type LeaderRunsDeps = Pick<Runtime, 'clock' | 'random'>;
+export interface LeaderRunsDeps extends Pick<Runtime, 'clock' | 'random'> {
+  /**
+   * False if the cluster had no feature level at this node's start. Its keys may then be older than
+   * all runs, and must keep their versions; or it is embedded, and its open raises the versions.
+   */
+  readonly mayRaiseVersions: boolean;
+}
 
 /** Lives as long as the node's process hosts the shard. */
 export class LeaderRuns {
@@ -39,13 +45,13 @@ export class LeaderRuns {
    * `isNew`: the replica's state was empty when it opened.
    */
   async nextRecord(store: Store, isNew: boolean): Promise<Uint8Array | null> {
-    const { clock, random } = this.#deps;
+    const { clock, random, mayRaiseVersions } = this.#deps;
     const [leader, record, floor] = await Promise.all(
       [leaderKey, runsKey, versionFloorKey].map((key) => unlessDamaged(store.getRecord(key))),
     );
     if (record && Number(leader) >= this.#firstBallot) return null;
     const isFirst = isNew && record === undefined;
-    const wallMs = isFirst ? null : clock.wallMs();
+    const wallMs = mayRaiseVersions && !isFirst ? clock.wallMs() : null;
     // The run includes the entry of the election, where a copy may have a write.
     const start = record ? store.committedIndex : 0;
     const runs = new Runs(record ?? undefined, floor ?? undefined);
