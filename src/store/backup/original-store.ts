@@ -3,17 +3,26 @@
  * was restored from it. Only the folder of the writer shows which of them is the real store.
  *
  *   that folder                                        another store with the backup in its past
+ *   was renamed beside itself, and is open             is refused
  *   has no such store, or one too damaged to open      replaces the backup, as after a loss
  *   is open, or has writes that the other lacks        is refused
  *   is closed, and the other is of another form        replaces it, as after a conversion
  *   is closed, and the other is of the same form       is refused: it may be a test copy
  *   has the files that the other was copied from       is refused
  */
+import { dirname, join } from 'node:path';
 import { codeOf, messageOf } from '../../runtime/base/index.js';
 import { validateOptions } from '../../runtime/config/index.js';
 import { type FileSystem, isSameFolder, unlessRefused } from '../../runtime/io/index.js';
 import { loadKernel } from '../../runtime/kernel/index.js';
-import { areCopies, identityIn, inspectFolder, nodeFoldersIn } from '../core/index.js';
+import {
+  acquireReadLock,
+  areCopies,
+  identityIn,
+  inspectFolder,
+  lockFileIn,
+  nodeFoldersIn,
+} from '../core/index.js';
 import type { BackupPorts } from './copy.js';
 import { type Lineage, relationOf } from './lineage.js';
 import { sourceOfStore } from './restore-source.js';
@@ -22,6 +31,9 @@ export interface StoreInFolder {
   readonly folder: string;
   readonly lineage: Lineage;
 }
+
+/** Bounds the search for a renamed store, which makes calls on the event loop. */
+const foldersBesideMax = 256;
 
 const damageCodes: ReadonlySet<string | undefined> = new Set([
   'THEMIS_LOG_CORRUPT',
@@ -42,7 +54,13 @@ export async function whyOriginalKeeps(
   if (areCopies(fileSystem, heir.folder, folder)) return `${heir.folder} is a copy of that store`;
   if (isSameFolder(fileSystem, heir.folder, folder)) return null;
   // The id comes first, so that no unrelated store is locked.
-  if (!storeIdsIn(fileSystem, folder).includes(writer.lineage.stores[0]?.id ?? '')) return null;
+  const id = writer.lineage.stores[0]?.id ?? '';
+  if (!storeIdsIn(fileSystem, folder).includes(id)) {
+    // A store with the same id may be the renamed writer itself.
+    const running =
+      heir.lineage.stores[0]?.id === id ? null : await runningBeside(fileSystem, folder, id);
+    return running && `that store is still running, in ${running}`;
+  }
   try {
     const closed = validateOptions(folder, { createIfMissing: false, readOnly: true });
     const store = await openStore(closed);
@@ -61,6 +79,22 @@ export async function whyOriginalKeeps(
     if (codeOf(error) === 'LEVEL_LOCKED') return 'that store is still running';
     return `that store may still be in use (${messageOf(error)})`;
   }
+}
+
+/** A folder beside `former` in which the store with this id is open for writing; or null. */
+async function runningBeside(fileSystem: FileSystem, former: string, id: string) {
+  const parent = dirname(former);
+  const names = unlessRefused(() => fileSystem.list(parent)) ?? [];
+  for (const folder of names.slice(0, foldersBesideMax).map((name) => join(parent, name))) {
+    if (!unlessRefused(() => fileSystem.stat(lockFileIn(folder)))) continue;
+    try {
+      if (storeIdsIn(fileSystem, folder).includes(id)) await acquireReadLock(folder).release();
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      if (codeOf(error) === 'LEVEL_LOCKED') return folder;
+    }
+  }
+  return null;
 }
 
 /** A store with replicas has its id in each node, of which some may be lost. */

@@ -200,6 +200,11 @@ for (const [name, , options] of forms) {
     await original.put('order', '2');
     await original.close();
     assert.match(await backUp('staging', 'backup'), /has writes that/);
+    renameSync(at('db'), at('renamed'));
+    const renamed = await open(at('renamed'), options);
+    assert.match(await backUp('staging', 'backup'), /is still running, in .*renamed/);
+    await renamed.close();
+    renameSync(at('renamed'), at('db'));
 
     cpSync(at('backup'), at('of-converted'), { recursive: true });
     const [same, other] = 'replicas' in options ? [{ replicas: 3 }, {}] : [{}, { replicas: 3 }];
