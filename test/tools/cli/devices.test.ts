@@ -38,7 +38,9 @@ test('a device is added, replaced and removed, and every value stays whole', asy
   machine.files.removeTree('/work/2');
   const replaced = await device('replace', '1', '5');
   assert.is(replaced.exit, 0, replaced.err);
-  assert.match(replaced.out, /\/5\) replaces device 1\n.+made whole\n$/);
+  // The repair in the background may rebuild the fragment before the command's own.
+  assert.match(replaced.out, /\/5\) replaces device 1\n.+(made|all are) whole\n$/);
+  assert.match((await device('list')).out, /\n +4 {2}healthy +1 {2}/);
   const spare = JSON.parse((await device('add', '6', '--spare', '--json')).out);
   assert.is(spare.role, 'spare');
   const unknown = await device('remove', '9');
