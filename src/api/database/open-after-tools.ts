@@ -6,6 +6,8 @@
  *   a program                               fails at once
  *   a command                               waits for up to `folderWaitMs`
  *   silent: it only reads, opens or closes  waits for up to `silentHolderWaitMs`
+ *
+ * On Linux a silent command is known by its claim of the folder.
  */
 import { Caller } from '../../network/frames/index.js';
 import { greetOwner } from '../../network/session/index.js';
@@ -20,13 +22,13 @@ import {
   within,
 } from '../../runtime/io/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { lockFileIn } from '../../store/core/index.js';
+import { claimForCommand, lockFileIn } from '../../store/core/index.js';
 
 const loop = { timers: nodeTimers(), keepAlive: keepProcessAlive };
 const clock = nodeClock();
 const retryMs = 50;
 
-type LockHolder = { readonly isCommand: boolean; readonly process: number } | 'silent';
+type LockHolder = 'program' | 'command' | 'silent';
 
 /** Repeats `openHere`, which has failed with `locked`, while a tool may have the folder. */
 export async function openAfterTools(
@@ -39,13 +41,10 @@ export async function openAfterTools(
   for (;;) {
     const holder = await holderOf(folder);
     const nowMs = clock.monotonicMs();
-    if (holder === 'silent') {
-      if (nowMs - answeredMs >= limits.silentHolderWaitMs) throw locked;
-    } else {
-      if (!holder.isCommand) throw locked;
-      if (nowMs - startMs >= limits.folderWaitMs) throw heldByCommand(folder, holder.process);
-      answeredMs = nowMs;
-    }
+    if (holder === 'program') throw locked;
+    if (holder === 'command') answeredMs = nowMs;
+    if (nowMs - answeredMs >= limits.silentHolderWaitMs) throw locked;
+    if (nowMs - startMs >= limits.folderWaitMs) throw heldByCommand(folder);
     await keepAlivePause(loop, retryMs);
     try {
       return await openHere();
@@ -56,6 +55,14 @@ export async function openAfterTools(
 }
 
 async function holderOf(folder: string): Promise<LockHolder> {
+  const answer = await askHolder(folder);
+  if (answer !== 'silent') return answer;
+  const unclaim = await claimForCommand(folder);
+  await unclaim?.();
+  return unclaim === null ? 'command' : 'silent';
+}
+
+async function askHolder(folder: string): Promise<LockHolder> {
   const release = keepProcessAlive();
   const port = await callOwner(folder, lockFileIn(folder)).finally(release);
   if (port === null) return 'silent';
@@ -63,7 +70,9 @@ async function holderOf(folder: string): Promise<LockHolder> {
   try {
     // The owner of a shared folder would hand it over to a writer.
     const greeting = greetOwner(caller, { isReader: true });
-    return await within(loop.timers, limits.ownerListenMs, greeting, () => 'silent' as const);
+    const answer = await within(loop.timers, limits.ownerListenMs, greeting);
+    if (answer === undefined) return 'silent';
+    return answer.isCommand ? 'command' : 'program';
   } catch (error) {
     if (!isThemisError(error)) throw error;
     return 'silent';
@@ -72,9 +81,9 @@ async function holderOf(folder: string): Promise<LockHolder> {
   }
 }
 
-function heldByCommand(folder: string, process: number): ThemisError {
+function heldByCommand(folder: string): ThemisError {
   const message =
-    `${folder} is open in process ${process}, a themis command that has not ended within ` +
+    `${folder} is open in a themis command that has not ended within ` +
     `${limits.folderWaitMs / 1000} s. Wait for it, or end it.`;
   return new ThemisError('LEVEL_LOCKED', message);
 }

@@ -130,7 +130,7 @@ export {
 export { readJsonBody } from './sockets/json-body.js';
 export { type JsonCalls, nodeJsonCalls } from './sockets/json-calls.js';
 export { listen } from './sockets/listen.js';
-export { claimFolder } from './sockets/name-lock.js';
+export { claimFolder, type ReleaseClaim } from './sockets/name-lock.js';
 export { type NameLookup, systemNames } from './sockets/name-lookup.js';
 export { acceptsConnections } from './sockets/port-probe.js';
 export { peerOf, SilentSockets } from './sockets/silent-sockets.js';

@@ -71,6 +71,7 @@ export {
 export {
   acquireFolderLock,
   acquireReadLock,
+  claimForCommand,
   excludeWriters,
   type FolderLock,
   lockFileIn,

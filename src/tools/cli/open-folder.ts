@@ -2,7 +2,12 @@
 import { opened, openFolder, Themis } from '../../api/database/index.js';
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
 import { nodeFileSystem } from '../../runtime/io/index.js';
-import { excludeWriters, inspectFolder } from '../../store/core/index.js';
+import {
+  claimForCommand,
+  excludeWriters,
+  type FolderLock,
+  inspectFolder,
+} from '../../store/core/index.js';
 
 /** A command needs no archive: the program's next `open` ships its writes. */
 function open(folder: string, options: ThemisOptions): Promise<Themis> {
@@ -11,18 +16,27 @@ function open(folder: string, options: ThemisOptions): Promise<Themis> {
 }
 
 /** A reader must get LEVEL_LOCKED beside every writer, because it then asks that process. */
-export async function openForCommand(folder: string, options: ThemisOptions): Promise<Themis> {
-  if (options.readOnly !== true) return open(folder, options);
+async function lockOfReader(folder: string, options: ThemisOptions): Promise<FolderLock | null> {
+  if (options.readOnly !== true) return null;
   const { kind } = inspectFolder(nodeFileSystem(), folder);
   // The open refuses other folders, which must not get a lock file.
-  if (kind !== 'store' && kind !== 'replicas') return open(folder, options);
-  const lock = await excludeWriters(folder, options.kernel);
+  return kind === 'store' || kind === 'replicas' ? excludeWriters(folder, options.kernel) : null;
+}
+
+export async function openForCommand(folder: string, options: ThemisOptions): Promise<Themis> {
+  const unclaim = await claimForCommand(folder);
+  let lock: FolderLock | null = null;
+  const release = async (): Promise<void> => {
+    await lock?.release();
+    await unclaim?.();
+  };
   try {
+    lock = await lockOfReader(folder, options);
     const db = await open(folder, options);
-    db.once('closed', () => void lock.release());
+    db.once('closed', () => void release());
     return db;
   } catch (error) {
-    await lock.release();
+    await release();
     throw error;
   }
 }

@@ -15,15 +15,15 @@ export type ReleaseClaim = () => Promise<void>;
 
 /**
  * Claims a folder that exists; null when another holder has it. Where there are no such sockets, or
- * a sandbox forbids them, every claim succeeds.
+ * a sandbox forbids them, every claim succeeds. Claims of different kinds do not exclude each other.
  */
-export async function claimFolder(path: string): Promise<ReleaseClaim | null> {
+export async function claimFolder(path: string, kind = 'themis'): Promise<ReleaseClaim | null> {
   const nothing = async (): Promise<void> => undefined;
   if (process.platform !== 'linux') return nothing;
   // Keep the folder open, or a new folder could reuse the inode of a deleted one, and its claim.
   const descriptor = openSync(path, 'r');
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
-  const name = `themis:${dev}:${ino}`.padEnd(nameLength, '-');
+  const name = `${kind}:${dev}:${ino}`.padEnd(nameLength, '-');
   const server = new Server((socket) => socket.destroy());
   try {
     // Exclusive: a worker of node:cluster would otherwise leave the socket to its parent process.

@@ -30,6 +30,7 @@ import {
   isLockedHere,
   lockFile,
   nodeFileSystem,
+  type ReleaseClaim,
   unlessRefused,
   unlessRejected,
 } from '../../../runtime/io/index.js';
@@ -88,6 +89,19 @@ export async function excludeWriters(directory: string, kernel?: string): Promis
   const release = await claimFolder(`${directory}/lock`);
   if (release === null) throw inUse(directory);
   return { release };
+}
+
+/**
+ * Marks the folder as used by a command, before that takes a lock; a program then waits for the
+ * lock. Null if a command has marked it already.
+ */
+export function claimForCommand(directory: string): Promise<ReleaseClaim | null> {
+  const nothing = async (): Promise<void> => undefined;
+  return claimFolder(directory, 'themis-command').catch((error: unknown) => {
+    // The folder does not exist yet, or the open will report why it cannot be read.
+    if (codeOf(error) === undefined) throw error;
+    return nothing;
+  });
 }
 
 function inUse(directory: string): ThemisError {
