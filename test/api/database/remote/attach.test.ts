@@ -376,8 +376,9 @@ test('attach honours or refuses each option of a handle, and needs no archive', 
     'THEMIS_CONFIG_INVALID',
   ]);
   for (const db of [reader, writer, owner]) await db.close();
-  // Its writes would be missing in the archive.
-  assert.is(await codeOfFailure(open(folder, { attach: true })), 'THEMIS_CONFIG_INVALID');
+  // A program must ship its writes, and a script leaves that to the program's next open.
+  assert.is(await codeOfFailure(open(folder)), 'THEMIS_CONFIG_INVALID');
+  await (await open(folder, { attach: true })).close();
 });
 
 test('attach waits for a process that has the lock and takes no calls', async () => {
