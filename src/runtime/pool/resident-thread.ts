@@ -13,6 +13,7 @@ import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threa
 import { Piscina } from 'piscina';
 import { Deferred, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { whyNoThreads } from '../io/index.js';
 import { contentOf, enveloped } from './envelope.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 import { notStarted, threadFailure } from './thread-failure.js';
@@ -175,6 +176,8 @@ export class ResidentThread implements ThreadPart {
 }
 
 function startPiscina({ name, url }: ResidentThreadOptions): Piscina {
+  // Such a thread would fail only later, and with it a call that is made once the cause has gone.
+  if (whyNoThreads() !== null) throw notStarted(name, 'it was not tried');
   try {
     return new Piscina({
       filename: url.href,
