@@ -15,10 +15,12 @@ import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   callOwner,
+  isLockedHere,
   keepAlivePause,
   keepProcessAlive,
   nodeClock,
   nodeTimers,
+  unlessRefused,
   within,
 } from '../../runtime/io/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -55,6 +57,8 @@ export async function openAfterTools(
 }
 
 async function holderOf(folder: string): Promise<LockHolder> {
+  // A call touches the lock's file, by which Deno would drop a record lock of this process.
+  if (unlessRefused(() => isLockedHere(lockFileIn(folder)))) return 'program';
   const answer = await askHolder(folder);
   if (answer !== 'silent') return answer;
   const unclaim = await claimForCommand(folder);
