@@ -82,7 +82,8 @@ test('each commit of a pass is bounded in bytes and in entries', async () => {
   await withIndex.clear();
   assert.ok(commits.length >= 3, `the clear has read 6 MiB for ${commits.length} commits`);
   const indexed = await db.collection('tagged', { key, indexes: { byTag: ['tags', 'name'] } });
-  assert.is(await indexed.by('byTag').count(), 3_200);
+  assert.is(await indexed.by('byTag').count(), 32);
+  assert.is(await db.count({ prefix: '!$tagged$byTag!' }), 3_200);
   await indexed.clear();
   assert.ok(commits.every((commit) => commit.length < 2_600));
 });

@@ -15,7 +15,7 @@ export type ReleaseClaim = () => Promise<void>;
 
 /**
  * Claims a folder that exists; null when another holder has it. Where there are no such sockets, or
- * a sandbox forbids them, every claim succeeds. Claims of different kinds do not exclude each other.
+ * a sandbox forbids them, every claim succeeds. Only claims of one kind exclude each other.
  */
 export async function claimFolder(path: string, kind = 'themis'): Promise<ReleaseClaim | null> {
   const nothing = async (): Promise<void> => undefined;
