@@ -36,7 +36,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   'upgrade: node by node under load': upgradeNodeByNode,
   'upgrade: nodes catch up by snapshots of the other build': catchUpBySnapshots,
   'folder: processes of the two builds refuse each other': refuseEarlierOwner,
-  'folder: the release opens a store that this build has written to': goBackWithStores,
+  'folder: the release refuses an index that was built again': refuseRebuiltIndexes,
 };
 
 /** Each start of a node gets the flags. */
@@ -259,7 +259,7 @@ async function refuseEarlierOwner({ release, current }: Builds, root: string): P
   await next.run('close');
 }
 
-async function goBackWithStores({ release, current }: Builds, root: string): Promise<void> {
+async function refuseRebuiltIndexes({ release, current }: Builds, root: string): Promise<void> {
   for (const [name, options] of Object.entries({ plain: {}, replicas: { replicas: 3 } })) {
     const folder = join(root, name);
     const [old, next] = [new Application(release), new Application(current)];
@@ -270,8 +270,8 @@ async function goBackWithStores({ release, current }: Builds, root: string): Pro
     const ledger = await write(next, name);
     await next.run('close');
     await old.run('open', folder, options);
-    await old.run('verify', versions, ledger);
-    Object.assign(ledger, await write(old, `${name}-back`));
+    // It would misread the entries of records with an empty field.
+    await assert.rejects(old.run('verify', versions, ledger), /has an index byStatus with/);
     await old.run('close');
     await next.run('open', folder, options);
     await next.run('verify', versions, ledger);

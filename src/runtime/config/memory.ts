@@ -4,7 +4,11 @@ import { KiB, MiB } from '../base/index.js';
 import { cgroupBytesMax } from './cgroup-memory.js';
 
 /** The container's limit (cgroups) if it has one, otherwise the machine's memory. */
-export const memoryBytes = Math.min(totalmem(), cgroupBytesMax());
+export const memoryBytes = Math.min(
+  totalmem(),
+  process.constrainedMemory() || Number.POSITIVE_INFINITY,
+  cgroupBytesMax(),
+);
 
 /** Memory required for each thread. */
 const bytesPerThread = 256 * MiB;
