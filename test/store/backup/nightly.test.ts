@@ -250,13 +250,13 @@ test('a store replaces only the backups of its own past', async () => {
   await child.backup(monday);
   const former = await opened(`${blog.location}-former`);
   for (const db of [shop, former]) await assertRefused(db, monday);
-  await child.close();
+  await Promise.all([former.close(), child.close()]);
   const [grandchild, sibling] = [await restored(child.location), await restored(wednesday)];
   await assertRefused(grandchild, wednesday);
   await assertRefused(sibling, monday);
   await grandchild.backup(monday);
   for (const backup of [tuesday, wednesday]) await sibling.backup(backup);
-  await Promise.all([shop, former, grandchild, sibling].map((db) => db.close()));
+  await Promise.all([shop, grandchild, sibling].map((db) => db.close()));
 });
 
 test('the backup of a backup goes on after a rewrite, and after a restore', async () => {
