@@ -6,16 +6,16 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { MiB, ThemisError } from '../src/runtime/base/index.js';
-import { nodeFileSystem } from '../src/runtime/io/index.js';
-import { type LoadedKernel, loadKernel } from '../src/runtime/kernel/index.js';
-import { runBlobSuite } from './blob/index.js';
-import { runCheckSuite } from './check/index.js';
-import { renderClusterReport, runClusterSuite } from './cluster/index.js';
-import { runConsensusSuite } from './consensus/index.js';
-import { runCostSuite } from './cost/index.js';
-import { runDefaultsSuite } from './defaults/index.js';
-import { runErasureSuite } from './erasure/index.js';
+import { MiB, ThemisError } from '../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../src/runtime/io/index.ts';
+import { type LoadedKernel, loadKernel } from '../src/runtime/kernel/index.ts';
+import { runBlobSuite } from './blob/index.ts';
+import { runCheckSuite } from './check/index.ts';
+import { renderClusterReport, runClusterSuite } from './cluster/index.ts';
+import { runConsensusSuite } from './consensus/index.ts';
+import { runCostSuite } from './cost/index.ts';
+import { runDefaultsSuite } from './defaults/index.ts';
+import { runErasureSuite } from './erasure/index.ts';
 import {
   type BenchReport,
   compareReports,
@@ -27,29 +27,29 @@ import {
   readReport,
   renderReport as renderTables,
   type SuiteResult,
-} from './harness/index.js';
-import { peerNames, runKvSuite, themisName } from './kv/index.js';
-import { runManualSuite } from './manual/index.js';
-import { runMeteringSuite } from './metering/index.js';
-import { microSuites, runMicroSuite } from './micro/index.js';
-import { type BenchOptions, type BenchPlan, planOf } from './options.js';
-import { runOverview } from './overview.js';
-import { runRecoverySuite } from './recovery/index.js';
-import { runRpcSuite } from './rpc/index.js';
-import { runServiceSuite } from './service/index.js';
-import { renderSizeReport, runSizeSuite } from './size/index.js';
-import { runSoakSuite } from './soak/index.js';
-import { runTxnSuite, txnLayouts, txnPeers } from './txn/index.js';
-import { runWalSuite } from './wal/index.js';
+} from './harness/index.ts';
+import { peerNames, runKvSuite, themisName } from './kv/index.ts';
+import { runManualSuite } from './manual/index.ts';
+import { runMeteringSuite } from './metering/index.ts';
+import { microSuites, runMicroSuite } from './micro/index.ts';
+import { type BenchOptions, type BenchPlan, planOf } from './options.ts';
+import { runOverview } from './overview.ts';
+import { runRecoverySuite } from './recovery/index.ts';
+import { runRpcSuite } from './rpc/index.ts';
+import { runServiceSuite } from './service/index.ts';
+import { renderSizeReport, runSizeSuite } from './size/index.ts';
+import { runSoakSuite } from './soak/index.ts';
+import { runTxnSuite, txnLayouts, txnPeers } from './txn/index.ts';
+import { runWalSuite } from './wal/index.ts';
 
-export type { BenchReport } from './harness/index.js';
+export type { BenchReport } from './harness/index.ts';
 export {
   type BenchCommand,
   type BenchOptions,
   parseBenchArguments,
   type SuiteName,
   suiteNames,
-} from './options.js';
+} from './options.ts';
 
 /** Everything for people. */
 export function renderReport(report: BenchReport): string {

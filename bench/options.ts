@@ -3,9 +3,9 @@
  * as command-line flags (`--value-bytes 100,1024`).
  */
 import { parseArgs } from 'node:util';
-import { messageOf, ThemisError } from '../src/runtime/base/index.js';
-import type { ClusterOptions } from './cluster/index.js';
-import type { RecoverySuiteOptions } from './recovery/index.js';
+import { messageOf, ThemisError } from '../src/runtime/base/index.ts';
+import type { ClusterOptions } from './cluster/index.ts';
+import type { RecoverySuiteOptions } from './recovery/index.ts';
 
 export const suiteNames = [
   'overview',

@@ -3,8 +3,8 @@
  * scans of `kv`, in short windows, against every installed peer. classic-level is always installed,
  * since Themis depends on it.
  */
-import type { SuiteResult } from './harness/index.js';
-import { type KvSuiteOptions, loadPeer, packagesOf, runKvSuite } from './kv/index.js';
+import type { SuiteResult } from './harness/index.ts';
+import { type KvSuiteOptions, loadPeer, packagesOf, runKvSuite } from './kv/index.ts';
 
 const workloads = ['fillsync', 'readrandom', 'seekrandom'] as const;
 /** A measurement starts a process, opens a store and closes it beside its window. */

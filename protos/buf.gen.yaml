@@ -8,7 +8,7 @@ plugins:
       - env=node
       - enumsAsLiterals=true
       - esModuleInterop=true
-      - importSuffix=.js
+      - importSuffix=.ts
       - oneof=unions-value
       - outputJsonMethods=false
       - outputPartialMethods=false

@@ -2,7 +2,8 @@
  * `npm run build`: runs the steps below in their order, and notes in `dist` what each has read.
  *
  * The scripts for tests pass `--stale`. Only the steps whose sources have changed then run, and they
- * wait while another run of this checkout holds `dist` (test/runner/hold-dist.ts).
+ * wait while another run of this checkout holds `dist` (test/runner/hold-dist.ts). `--without` leaves out
+ * one step.
  */
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -10,23 +11,26 @@ import fs from 'node:fs';
 import { basename } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 
-const steps = {
+const bundled = ['{src,workers,scripts}/**', 'bench/**/*.ts'];
+
+const allSteps = {
   addon: { sources: ['native/**', 'binding.gyp'], command: ['native/build.mjs'] },
   protos: { sources: ['protos/**'], command: ['protos/generate.mjs'] },
   wasm: {
     sources: ['src/runtime/kernel/*.wat', 'scripts/compile-wat.mjs'],
     command: ['scripts/compile-wat.mjs'],
   },
-  compile: {
-    sources: ['{src,workers,bench,test}/**/*.ts', 'tsconfig.json'],
-    command: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.json'],
-  },
-  bundle: {
-    sources: ['{src,workers,scripts}/**', 'bench/**/*.ts'],
-    command: ['scripts/bundle.mjs'],
-  },
+  bundle: { sources: bundled, command: ['scripts/bundle.mjs'] },
+  // They lie in the folder of the bundle, which the step before empties.
+  declarations: { sources: [...bundled, 'tsconfig.json'], command: ['scripts/declarations.mjs'] },
 };
+
+const { values: flags } = parseArgs({
+  options: { stale: { type: 'boolean' }, without: { type: 'string' } },
+});
+const steps = Object.entries(allSteps).filter(([name]) => name !== flags.without);
 
 const notesPath = 'dist/.built.json';
 const sqliteBusy = 5;
@@ -52,23 +56,13 @@ function note(name, fingerprint) {
   fs.renameSync(`${notesPath}.${process.pid}`, notesPath);
 }
 
-/** The compiler keeps the output of a deleted source, where tests and planted bugs would find it. */
-function removeOrphans() {
-  for (const map of fs.globSync('dist/{src,workers,bench,test}/**/*.js.map')) {
-    const stem = map.slice('dist/'.length, -'.js.map'.length);
-    if (fs.existsSync(`${stem}.ts`)) continue;
-    for (const end of ['js', 'd.ts', 'js.map']) fs.rmSync(`dist/${stem}.${end}`, { force: true });
-  }
-}
-
 function build(isForced) {
-  for (const [name, step] of Object.entries(steps)) {
+  for (const [name, step] of steps) {
     // Taken before the step, so that an edit during the step makes it stale again.
     const fingerprint = fingerprintOf(step);
     if (!isForced && readNotes()[name] === fingerprint) continue;
     if (!isForced) console.error(`build: ${name}`);
     note(name, null);
-    if (name === 'compile') removeOrphans();
     const { status } = spawnSync(process.execPath, step.command, { stdio: 'inherit' });
     if (status !== 0) process.exit(status ?? 1);
     note(name, fingerprint);
@@ -94,10 +88,10 @@ async function lockDist() {
 
 function isStale() {
   const notes = readNotes();
-  return Object.entries(steps).some(([name, step]) => notes[name] !== fingerprintOf(step));
+  return steps.some(([name, step]) => notes[name] !== fingerprintOf(step));
 }
 
-if (!process.argv.includes('--stale')) build(true);
+if (!flags.stale) build(true);
 else if (isStale()) {
   using lock = await lockDist();
   if (lock.isTransaction) build(false);

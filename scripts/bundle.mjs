@@ -1,5 +1,5 @@
 /**
- * The last step of `npm run build`: bundles the sources into `dist/bundle`, which is the code of
+ * A step of `npm run build`: bundles the sources into `dist/bundle`, which is the code of
  * the package. Hundreds of small modules take ten times as long to load as one file, and a store
  * starts several threads.
  *
@@ -11,7 +11,6 @@ import { rm } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
 import { build } from 'rolldown';
 import { writeConsolePage } from './console-page.mjs';
-import { copyDeclarations } from './declarations.mjs';
 import { folder, programs, threads } from './entries.mjs';
 import { writeEntryFiles } from './entry-files.mjs';
 import { externalPackages, lateModules, lateStringWidth } from './plugins.mjs';
@@ -69,6 +68,7 @@ async function bundle(input, output) {
       topLevelVar: true,
       comments: { legal: true, annotation: false, jsdoc: false },
       sourcemap: true,
+      sourcemapExcludeSources: true,
       // V8 keeps a source with any other character in two bytes for each.
       minify: {
         compress: false,
@@ -103,6 +103,5 @@ const chunks = await bundlePrograms();
 for (const name of threads) chunks.push(...(await bundleThread(name)));
 await bundleThread('faults', { format: 'esm', entryFileNames: '[name].js' });
 writeEntryFiles(chunks, manifest);
-copyDeclarations();
 const modules = chunks.flatMap(({ moduleIds }) => moduleIds.map((id) => relative('.', id)));
 writeThirdParty([...modules, ...(await writeConsolePage())]);

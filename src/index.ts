@@ -5,7 +5,7 @@
 // TypeScript 6 and later load no @types by themselves.
 /// <reference types="node" preserve="true" />
 
-export { type ConnectOptions, connect } from './api/client/index.js';
+export { type ConnectOptions, connect } from './api/client/index.ts';
 export {
   type Change,
   type CheckedOperations,
@@ -49,7 +49,7 @@ export {
   type WatchOptions,
   type WithoutValues,
   type WriteEncodings,
-} from './api/database/index.js';
+} from './api/database/index.ts';
 export type {
   KeyOptions,
   KeyPart,
@@ -64,8 +64,8 @@ export type {
   Tuple,
   TupleScanOptions,
   WriteConditions,
-} from './api/level/index.js';
-export { startNode } from './api/server/index.js';
+} from './api/level/index.ts';
+export { startNode } from './api/server/index.ts';
 export type {
   NodeCheck,
   NodeFailure,
@@ -74,8 +74,8 @@ export type {
   NodeStatus,
   NodeStoreOptions,
   RunningNode,
-} from './cluster/member/index.js';
-export type { ReplicaSummary } from './cluster/replica/index.js';
+} from './cluster/member/index.ts';
+export type { ReplicaSummary } from './cluster/replica/index.ts';
 export {
   type Collection,
   type CollectionCalls,
@@ -103,11 +103,11 @@ export {
   typed,
   type WithComputed,
   type WithoutComputed,
-} from './modules/collection/index.js';
-export type { CallFailure } from './network/frames/index.js';
-export type { MemberName } from './protocols/consensus/index.js';
-export type { Fence, Lease, LeaseStatus } from './protocols/leases/index.js';
-export type { NodeRecord, NodeState, ShardRecord } from './protocols/metadata/index.js';
+} from './modules/collection/index.ts';
+export type { CallFailure } from './network/frames/index.ts';
+export type { MemberName } from './protocols/consensus/index.ts';
+export type { Fence, Lease, LeaseStatus } from './protocols/leases/index.ts';
+export type { NodeRecord, NodeState, ShardRecord } from './protocols/metadata/index.ts';
 export type {
   CompensationContext,
   Direction,
@@ -119,7 +119,7 @@ export type {
   SagaStep,
   StepTransactionOptions,
   ThrownError,
-} from './protocols/saga/index.js';
+} from './protocols/saga/index.ts';
 export type {
   Isolation,
   ProtocolName,
@@ -127,7 +127,7 @@ export type {
   TransactionListOptions,
   TransactionOutcome,
   TransactionStatus,
-} from './protocols/transaction/index.js';
+} from './protocols/transaction/index.ts';
 export {
   type CommitRefusal,
   type ErasureCause,
@@ -138,14 +138,14 @@ export {
   type EventLevel,
   ThemisError,
   type ThemisEvent,
-} from './runtime/base/index.js';
+} from './runtime/base/index.ts';
 export type {
   BalancerName,
   EncodingOption,
   MetricsRegistry,
   ThemisOptions,
-} from './runtime/config/index.js';
-export type { EventQuery } from './runtime/events/index.js';
+} from './runtime/config/index.ts';
+export type { EventQuery } from './runtime/events/index.ts';
 export type {
   AvailabilitySlo,
   BurnRate,
@@ -170,14 +170,14 @@ export type {
   UsageHistory,
   UsageOptions,
   UsagePoint,
-} from './runtime/slo/index.js';
-export type { RepairJob, ShardHealthReport, ShardStatus } from './storage/blob/index.js';
+} from './runtime/slo/index.ts';
+export type { RepairJob, ShardHealthReport, ShardStatus } from './storage/blob/index.ts';
 export type {
   BackupOptions,
   BackupProgress,
   BackupReport,
   LostKeyRange,
-} from './store/backup/index.js';
+} from './store/backup/index.ts';
 export type {
   Activity,
   ApplicationHealth,
@@ -196,6 +196,6 @@ export type {
   StoreContents,
   StoreStatus,
   ValueStat,
-} from './store/contract/index.js';
-export type { LeaseKind, OldestSnapshot } from './store/scans/index.js';
-export type { Lifetime } from './store/writes/index.js';
+} from './store/contract/index.ts';
+export type { LeaseKind, OldestSnapshot } from './store/scans/index.ts';
+export type { Lifetime } from './store/writes/index.ts';

@@ -2,7 +2,7 @@
  * `npm run test:all`, and with `--nightly` `npm run test:nightly`: the suites of runner/suites.ts,
  * and one table of their results.
  *
- *   node dist/test/all.js [suite or part ...] [--nightly | --ci] [--list] [--minutes n]
+ *   node test/all.ts [suite or part ...] [--nightly | --ci] [--list] [--minutes n]
  *                         [--install] [--histories folder] [--record] [--jobs n] [--share k/n]
  *
  * `--ci` leaves out the long suites, and counts a part that does not finish in time as failed.
@@ -14,14 +14,14 @@
  */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runCommand, runnerOf, sharedOptions } from './runner/command.js';
-import { recordCosts, withCosts } from './runner/costs.js';
-import { describeNeed, extendPath, install, isMet, type Need } from './runner/needs.js';
-import type { Part, PartResult } from './runner/part.js';
-import { Passes } from './runner/passes.js';
-import { summaryOf, tableOf, totalsOf } from './runner/report.js';
-import { failUnfinished, longestFirst } from './runner/schedule.js';
-import { ciSuites, dailySuites, nightlySuites, type Suite } from './runner/suites.js';
+import { runCommand, runnerOf, sharedOptions } from './runner/command.ts';
+import { recordCosts, withCosts } from './runner/costs.ts';
+import { describeNeed, extendPath, install, isMet, type Need } from './runner/needs.ts';
+import type { Part, PartResult } from './runner/part.ts';
+import { Passes } from './runner/passes.ts';
+import { summaryOf, tableOf, totalsOf } from './runner/report.ts';
+import { failUnfinished, longestFirst } from './runner/schedule.ts';
+import { ciSuites, dailySuites, nightlySuites, type Suite } from './runner/suites.ts';
 
 /** The named suites, and those with named parts reduced to these. Without names, all. */
 function choose(suites: readonly Suite[], names: readonly string[]): readonly Suite[] {

@@ -5,7 +5,7 @@
  * prints the lines that would be lost without all of them, and exits with 1 if there are any.
  */
 import { existsSync } from 'node:fs';
-import { countCodeLines, type Lines, rangesOf, readCoverage } from './runner/coverage.js';
+import { countCodeLines, type Lines, rangesOf, readCoverage } from './runner/coverage.ts';
 
 const [folder, ...named] = process.argv.slice(2);
 if (folder === undefined || !existsSync(folder)) {

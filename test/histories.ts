@@ -5,8 +5,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { totalLine } from './runner/report.js';
-import { checkPublished } from './tools/checker/linearizability/published-histories.js';
+import { totalLine } from './runner/report.ts';
+import { checkPublished } from './tools/checker/linearizability/published-histories.ts';
 
 const folder = process.argv[2];
 if (folder === undefined || !existsSync(join(folder, 'verdicts.csv'))) {

@@ -1,7 +1,7 @@
 /**
  * Planted bugs, behind `npm run test:planted`:
  *
- *   node dist/test/planted.js [part of a name ...] [--jobs n]
+ *   node test/planted.ts [part of a name ...] [--jobs n]
  *
  * Most are to be caught by a test; those of consensus and of the engine around it by the simulator:
  * the table of the seeds that each needed comes last.
@@ -9,12 +9,12 @@
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { simulatedBugs, testedBugs } from './planted/catalog.js';
-import { chaosBugs, findByChaos } from './planted/chaos-bugs.js';
-import { findAll, tableOf } from './planted/find-by-seeds.js';
-import { Plantation } from './planted/run-planted.js';
-import { holdDist } from './runner/hold-dist.js';
-import { totalLine } from './runner/report.js';
+import { simulatedBugs, testedBugs } from './planted/catalog.ts';
+import { chaosBugs, findByChaos } from './planted/chaos-bugs.ts';
+import { findAll, tableOf } from './planted/find-by-seeds.ts';
+import { Plantation } from './planted/run-planted.ts';
+import { holdDist } from './runner/hold-dist.ts';
+import { totalLine } from './runner/report.ts';
 
 const { values, positionals: wanted } = parseArgs({
   allowPositionals: true,

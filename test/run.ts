@@ -1,19 +1,19 @@
 /**
  * `npm test`: the test files that runner/quick.ts chooses.
  *
- *   node dist/test/run.js [--filter text] [--root folder] [--jobs n] [--minutes n]
+ *   node test/run.ts [--filter text] [--root folder] [--jobs n] [--minutes n]
  *                         [--timeout seconds] [--teardown seconds] [--coverage folder]
  *
  * `--filter` chooses from all test files, and `--root` takes all below another folder.
  * With THEMIS_REQUIRE_NATIVE=1, the run fails at once unless the addon loads with its LevelDB.
  */
 import { parseArgs } from 'node:util';
-import { loadLevelCalls } from '../src/runtime/kernel/index.js';
-import { runCommand, runnerOf, sharedOptions } from './runner/command.js';
-import { withCosts } from './runner/costs.js';
-import { findTestFiles, partOfFile, partsOf, testRoot } from './runner/discover.js';
-import { totalsOf } from './runner/report.js';
-import { longestFirst } from './runner/schedule.js';
+import { loadLevelCalls } from '../src/runtime/kernel/index.ts';
+import { runCommand, runnerOf, sharedOptions } from './runner/command.ts';
+import { withCosts } from './runner/costs.ts';
+import { findTestFiles, partOfFile, partsOf, testRoot } from './runner/discover.ts';
+import { totalsOf } from './runner/report.ts';
+import { longestFirst } from './runner/schedule.ts';
 
 await runCommand(async () => {
   const { values } = parseArgs({

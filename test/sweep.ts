@@ -1,15 +1,15 @@
 /**
  * The sweeps at full size, behind `npm run sweep`:
  *
- *   node dist/test/sweep.js [name ...] [--seed n] [--operations n] [--gigabytes n]
+ *   node test/sweep.ts [name ...] [--seed n] [--operations n] [--gigabytes n]
  *
  * Without names every sweep runs. A violation ends its sweep with the line that repeats the case;
  * the others go on. Exit code 0: none was found. 1: some were. 2: unknown name or option.
  */
 import { parseArgs } from 'node:util';
-import { codeOf, messageOf } from '../src/runtime/base/index.js';
-import { sweeps } from './crash/all-sweeps.js';
-import { holdDist } from './runner/hold-dist.js';
+import { codeOf, messageOf } from '../src/runtime/base/index.ts';
+import { sweeps } from './crash/all-sweeps.ts';
+import { holdDist } from './runner/hold-dist.ts';
 
 interface Size {
   readonly seed: number;

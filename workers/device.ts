@@ -1,5 +1,5 @@
 /** A device thread: writes, syncs and copies of volumes, one task at a time, by name. */
-import { poolEntry } from '../src/runtime/pool/index.js';
-import { runDeviceTask } from '../src/storage/device/index.js';
+import { poolEntry } from '../src/runtime/pool/index.ts';
+import { runDeviceTask } from '../src/storage/device/index.ts';
 
 export const run = poolEntry(runDeviceTask);

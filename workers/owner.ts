@@ -1,2 +1,2 @@
 /** The owner thread: runs the store of a shared folder, and serves all its handles. */
-export { runOwnerThread as run } from '../src/api/database/shared-owner.js';
+export { runOwnerThread as run } from '../src/api/database/shared-owner.ts';

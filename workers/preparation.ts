@@ -1,5 +1,5 @@
 /** The thread that preallocates the log's files. */
-import { poolEntry } from '../src/runtime/pool/index.js';
-import { runPreparation } from '../src/storage/wal/preparation.js';
+import { poolEntry } from '../src/runtime/pool/index.ts';
+import { runPreparation } from '../src/storage/wal/preparation.ts';
 
 export const run = poolEntry(runPreparation);

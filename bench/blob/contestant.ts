@@ -1,5 +1,5 @@
 /** The interface of contestants in the suite `blob`: values by number, in a folder. */
-import type { rebuildDevice } from './rebuild.js';
+import type { rebuildDevice } from './rebuild.ts';
 
 export interface BlobPeer {
   /** Resolves when the value survives a power cut. The bytes are not changed before that. */

@@ -1,6 +1,6 @@
 /** Makes reads of a folder's files come from the disk. */
 import { spawnSync } from 'node:child_process';
-import { ThemisError } from '../../src/runtime/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
 
 /** Linux alone has this without privileges, in dd of coreutils. */
 export const canEvict = process.platform === 'linux';

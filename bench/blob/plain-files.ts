@@ -1,8 +1,8 @@
 /** The baseline: one file for each value, written, synced and closed. */
 import fs from 'node:fs';
 import path from 'node:path';
-import type { BlobContestant } from './contestant.js';
-import { writeInOrder } from './rebuild.js';
+import type { BlobContestant } from './contestant.ts';
+import { writeInOrder } from './rebuild.ts';
 
 export const plainFiles: BlobContestant = {
   name: 'plain files',

@@ -7,10 +7,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { open, type Themis } from '../../src/index.js';
-import { MiB } from '../../src/runtime/base/index.js';
-import { createRandomSource } from '../harness/index.js';
-import { makeMemoryFolder } from './memory-folder.js';
+import { open, type Themis } from '../../src/index.ts';
+import { MiB } from '../../src/runtime/base/index.ts';
+import { createRandomSource } from '../harness/index.ts';
+import { makeMemoryFolder } from './memory-folder.ts';
 
 export interface RebuildRun {
   readonly folder: string;

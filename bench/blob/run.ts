@@ -2,13 +2,13 @@
  * One measurement of the suite `blob`, or one filling of a dataset, as a function of plain data:
  * the same whether it is called here or in a process of its own (child.ts).
  */
-import { assert, MiB, must, ThemisError } from '../../src/runtime/base/index.js';
-import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.js';
-import { Meter } from '../kv/index.js';
-import type { BlobContestant, BlobPeer } from './contestant.js';
-import { blobContestants } from './contestants.js';
-import { evictFiles } from './evict.js';
-import { liveHeap } from './live-heap.js';
+import { assert, MiB, must, ThemisError } from '../../src/runtime/base/index.ts';
+import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.ts';
+import { Meter } from '../kv/index.ts';
+import type { BlobContestant, BlobPeer } from './contestant.ts';
+import { blobContestants } from './contestants.ts';
+import { evictFiles } from './evict.ts';
+import { liveHeap } from './live-heap.ts';
 
 export interface BlobRun extends Timing {
   readonly kind: 'put' | 'get' | 'fill' | 'rebuild';

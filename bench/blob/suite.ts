@@ -6,8 +6,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { limits } from '../../src/runtime/config/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
 import {
   chosenOf,
   entryUrl,
@@ -20,13 +20,13 @@ import {
   type SuiteOptions,
   type Timing,
   timingOf,
-} from '../harness/index.js';
-import type { BlobContestant } from './contestant.js';
-import { blobContestants } from './contestants.js';
-import { canEvict } from './evict.js';
-import { memoryRoom } from './memory-folder.js';
-import { dataFragments } from './rebuild.js';
-import { type BlobRun, runBlobs } from './run.js';
+} from '../harness/index.ts';
+import type { BlobContestant } from './contestant.ts';
+import { blobContestants } from './contestants.ts';
+import { canEvict } from './evict.ts';
+import { memoryRoom } from './memory-folder.ts';
+import { dataFragments } from './rebuild.ts';
+import { type BlobRun, runBlobs } from './run.ts';
 
 export interface BlobSuiteOptions extends SuiteOptions, Timing {
   readonly withPeers: boolean;
@@ -147,6 +147,6 @@ function runOne(
   const load = { kind, folder, valueBytes, inFlight, isCold, isInMemory, values };
   const request: BlobRun = { ...timingOf(options), ...load, contestant: contestant.name };
   if (!options.isolate) return runBlobs(request);
-  const entry = entryUrl('../blob/child.js');
+  const entry = entryUrl('../blob/child.ts');
   return runIsolated({ entry, request, name: `${contestant.name} ${kind}` });
 }

@@ -5,8 +5,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { must } from '../../src/runtime/base/index.js';
-import { limits } from '../../src/runtime/config/index.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
 import {
   type Clock,
   nodeClock,
@@ -14,20 +14,20 @@ import {
   nodeTimers,
   systemRandom,
   type Timers,
-} from '../../src/runtime/io/index.js';
-import { loadCodingKernel, loadFragmentReads, loadKernel } from '../../src/runtime/kernel/index.js';
-import { createThreadPool, type ThreadPool, workerUrls } from '../../src/runtime/pool/index.js';
+} from '../../src/runtime/io/index.ts';
+import { loadCodingKernel, loadFragmentReads, loadKernel } from '../../src/runtime/kernel/index.ts';
+import { createThreadPool, type ThreadPool, workerUrls } from '../../src/runtime/pool/index.ts';
 import {
   type BlobCompute,
   type BlobReply,
   BlobStore,
   durableCode,
-} from '../../src/storage/blob/index.js';
-import { DeviceSet, SharedDeviceThreads } from '../../src/storage/device/index.js';
-import { acquireFolderLock } from '../../src/store/core/index.js';
-import { entryUrl } from '../harness/index.js';
-import type { BlobContestant, BlobPeer } from './contestant.js';
-import { rebuildDevice } from './rebuild.js';
+} from '../../src/storage/blob/index.ts';
+import { DeviceSet, SharedDeviceThreads } from '../../src/storage/device/index.ts';
+import { acquireFolderLock } from '../../src/store/core/index.ts';
+import { entryUrl } from '../harness/index.ts';
+import type { BlobContestant, BlobPeer } from './contestant.ts';
+import { rebuildDevice } from './rebuild.ts';
 
 const deviceCount = 6;
 const deviceThreads = 6;
@@ -58,7 +58,7 @@ async function openBlobs(folder: string): Promise<BlobPeer> {
   const threads = sharedThreads(clock, timers).use(deviceThreads);
   const compute = createThreadPool({
     name: 'compute',
-    url: entryUrl('../blob/compute-thread.js'),
+    url: entryUrl('../blob/compute-thread.ts'),
     threads: computeThreads + 2,
     queueMax: limits.computeQueueMax,
   });

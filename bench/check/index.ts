@@ -2,8 +2,8 @@
  * bench/check: a verdict on the machine, with reasons and remedies. May import: harness, and base,
  * io and kernel of src.
  */
-export { runCheckSuite } from './suite.js';
-export { measureSync } from './sync-latency.js';
+export { runCheckSuite } from './suite.ts';
+export { measureSync } from './sync-latency.ts';
 export {
   judgeCopy,
   judgeFileSystem,
@@ -12,5 +12,5 @@ export {
   judgePool,
   judgeSync,
   judgeWakeUp,
-} from './verdicts.js';
-export { measureWakeUp } from './wake-up.js';
+} from './verdicts.ts';
+export { measureWakeUp } from './wake-up.ts';

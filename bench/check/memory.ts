@@ -1,7 +1,7 @@
 /** Speed of copying memory and of the checksum kernel, in GB/s; the best of several passes. */
 import { performance } from 'node:perf_hooks';
-import { MiB } from '../../src/runtime/base/index.js';
-import type { Kernel } from '../../src/runtime/kernel/index.js';
+import { MiB } from '../../src/runtime/base/index.ts';
+import type { Kernel } from '../../src/runtime/kernel/index.ts';
 
 const passes = 5;
 

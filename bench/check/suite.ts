@@ -1,10 +1,10 @@
 /** Suite `check`: measures the machine and gives a verdict on each part. */
-import type { FileSystem } from '../../src/runtime/io/index.js';
-import type { Kernel } from '../../src/runtime/kernel/index.js';
-import { Span, type Verdict } from '../harness/index.js';
-import { measureChecksum, measureCopy } from './memory.js';
-import { measureSync } from './sync-latency.js';
-import { measurePool } from './thread-pool.js';
+import type { FileSystem } from '../../src/runtime/io/index.ts';
+import type { Kernel } from '../../src/runtime/kernel/index.ts';
+import { Span, type Verdict } from '../harness/index.ts';
+import { measureChecksum, measureCopy } from './memory.ts';
+import { measureSync } from './sync-latency.ts';
+import { measurePool } from './thread-pool.ts';
 import {
   judgeCopy,
   judgeFileSystem,
@@ -13,8 +13,8 @@ import {
   judgePool,
   judgeSync,
   judgeWakeUp,
-} from './verdicts.js';
-import { measureWakeUp } from './wake-up.js';
+} from './verdicts.ts';
+import { measureWakeUp } from './wake-up.ts';
 
 export interface CheckSuiteOptions {
   /** An existing folder on the disk to be judged. */

@@ -1,9 +1,9 @@
 /** The cost of making 4 KiB durable in a folder, in each sync mode of the log. */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { codeOf, KiB, MiB } from '../../src/runtime/base/index.js';
-import { alignedBytes, type FileHandle, type FileSystem } from '../../src/runtime/io/index.js';
-import { Histogram } from '../harness/index.js';
+import { codeOf, KiB, MiB } from '../../src/runtime/base/index.ts';
+import { alignedBytes, type FileHandle, type FileSystem } from '../../src/runtime/io/index.ts';
+import { Histogram } from '../harness/index.ts';
 
 export const syncModes = ['fdatasync', 'dsync', 'direct'] as const;
 export type CheckedSyncMode = (typeof syncModes)[number];

@@ -6,8 +6,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { Histogram } from '../harness/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { Histogram } from '../harness/index.ts';
 
 export interface PoolLatency {
   readonly aloneP50Us: number;

@@ -2,10 +2,10 @@
  * Measurements to verdicts, as `etcdctl check perf` does it: a grade, what was measured, and what
  * to do. Pure functions, so that a table of cases can test every limit.
  */
-import { figure, type Verdict } from '../harness/index.js';
-import type { SyncLatency } from './sync-latency.js';
-import type { PoolLatency } from './thread-pool.js';
-import type { WakeUp } from './wake-up.js';
+import { figure, type Verdict } from '../harness/index.ts';
+import type { SyncLatency } from './sync-latency.ts';
+import type { PoolLatency } from './thread-pool.ts';
+import type { WakeUp } from './wake-up.ts';
 
 /** etcd asks for a p99 of 10 ms of its log's sync; five times that stalls every writer. */
 export const syncP99WarnUs = 10_000;

@@ -1,6 +1,6 @@
 /** The other half of wake-up.ts: answers every ping with a pong until it is terminated. */
 import { workerData } from 'node:worker_threads';
-import { wakeUpWords } from './wake-up-words.js';
+import { wakeUpWords } from './wake-up-words.ts';
 
 const { words } = workerData as { words: Int32Array };
 

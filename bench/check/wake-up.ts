@@ -1,9 +1,9 @@
 /** The cost of waking a sleeping thread: ping-pong with Atomics.wait and notify. */
 import { performance } from 'node:perf_hooks';
 import { Worker } from 'node:worker_threads';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { entryUrl, Histogram } from '../harness/index.js';
-import { wakeUpWords } from './wake-up-words.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { entryUrl, Histogram } from '../harness/index.ts';
+import { wakeUpWords } from './wake-up-words.ts';
 
 export interface WakeUp {
   /** One way: half of the round trip. */
@@ -17,7 +17,7 @@ const waitMsMax = 10_000;
 /** Blocks the calling thread while it measures. */
 export async function measureWakeUp(rounds: number): Promise<WakeUp> {
   const words = new Int32Array(new SharedArrayBuffer(8));
-  const worker = new Worker(entryUrl('../check/wake-up-thread.js'), {
+  const worker = new Worker(entryUrl('../check/wake-up-thread.ts'), {
     workerData: { words },
   });
   try {

@@ -1,8 +1,8 @@
 /** Transfers and scans over accounts: one process loads both clusters in turns, by the same code. */
-import { must, ThemisError } from '../../src/runtime/base/index.js';
-import { closedLoop, createRandomSource, runInTurns, type Sample } from '../harness/index.js';
-import { Meter } from '../kv/index.js';
-import { type Accounts, connectAccounts, loadClient } from './accounts.js';
+import { must, ThemisError } from '../../src/runtime/base/index.ts';
+import { closedLoop, createRandomSource, runInTurns, type Sample } from '../harness/index.ts';
+import { Meter } from '../kv/index.ts';
+import { type Accounts, connectAccounts, loadClient } from './accounts.ts';
 
 export const accountWorkloads = ['transfer', 'scan', 'mixed'] as const;
 export type AccountWorkload = (typeof accountWorkloads)[number];

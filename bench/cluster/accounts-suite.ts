@@ -1,12 +1,12 @@
 /** Transactions and scans on three nodes with four shards, beside etcd with its Node client. */
 import path from 'node:path';
-import { rowsOf, type Sample, type SuiteResult, timingOf } from '../harness/index.js';
-import { type AccountWorkload, scannersBesideWriters } from './accounts-run.js';
-import { type EtcdMembers, startEtcdForClient } from './etcd-members.js';
-import { type ClusterOptions, majority } from './options.js';
-import { pidsOf } from './processes.js';
-import { runAccountsInChild } from './run-in-child.js';
-import { startThemis } from './themis-members.js';
+import { rowsOf, type Sample, type SuiteResult, timingOf } from '../harness/index.ts';
+import { type AccountWorkload, scannersBesideWriters } from './accounts-run.ts';
+import { type EtcdMembers, startEtcdForClient } from './etcd-members.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { pidsOf } from './processes.ts';
+import { runAccountsInChild } from './run-in-child.ts';
+import { startThemis } from './themis-members.ts';
 
 const shards = 4;
 const inFlightOf = { transfer: [64, 1], scan: [1], mixed: [16] } as const;

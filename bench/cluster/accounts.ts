@@ -1,10 +1,10 @@
 /** Keys with balances behind a client: ours, or that of a peer in bench/peers. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { connect } from '../../src/api/client/index.js';
-import { codeOf, inParallel, must } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import { patient } from '../kv/index.js';
+import { connect } from '../../src/api/client/index.ts';
+import { codeOf, inParallel, must } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import { patient } from '../kv/index.ts';
 
 export interface Accounts {
   load(keys: readonly string[], value: string): Promise<unknown>;

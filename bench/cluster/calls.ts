@@ -10,13 +10,13 @@ import {
   type SuiteResult,
   timingOf,
   type UnaryCall,
-} from '../harness/index.js';
-import { type EtcdMembers, startEtcdPeer } from './etcd-members.js';
-import { type ClusterOptions, majority } from './options.js';
-import { type Members, placeOf } from './processes.js';
-import { runInChild } from './run-in-child.js';
-import { startThemis } from './themis-members.js';
-import { loadUnary } from './unary-load.js';
+} from '../harness/index.ts';
+import { type EtcdMembers, startEtcdPeer } from './etcd-members.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { type Members, placeOf } from './processes.ts';
+import { runInChild } from './run-in-child.ts';
+import { startThemis } from './themis-members.ts';
+import { loadUnary } from './unary-load.ts';
 
 const paths = {
   themis: { put: '/themis.v1.ShardingService/Put', get: '/themis.v1.ShardingService/Get' },

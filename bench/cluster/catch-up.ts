@@ -13,11 +13,11 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { connect } from '../../src/api/client/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import { diskBytes } from '../harness/disk-usage.js';
-import { endProcesses } from './processes.js';
-import { startNodes } from './themis-members.js';
+import { connect } from '../../src/api/client/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { diskBytes } from '../harness/disk-usage.ts';
+import { endProcesses } from './processes.ts';
+import { startNodes } from './themis-members.ts';
 
 const { values } = parseArgs({
   options: {
@@ -28,7 +28,7 @@ const { values } = parseArgs({
 const [valueBytes, batchPuts, loaders] = [4_000, 25, 8];
 const batches = Math.ceil((Number(values.gigabytes) * 1e9) / valueBytes / batchPuts);
 const pollMs = 250;
-const cli = fileURLToPath(new URL('../../bundle/admin/cli/main.js', import.meta.url));
+const cli = fileURLToPath(new URL('../../dist/bundle/admin/cli/main.js', import.meta.url));
 
 const folder = fs.mkdtempSync(path.join(tmpdir(), 'themis-catch-up-'));
 const nodes = await startNodes(path.join(folder, 'nodes'), 3, { shards: 1 });

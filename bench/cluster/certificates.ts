@@ -1,8 +1,8 @@
 /** A folder of certificates for nodes and a client, as `themis cert init` makes one. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { type CertificateIdentity, roles, urisOf } from '../../src/network/security/index.js';
-import { issueCertificate } from '../../src/tools/cli/cert/issue-certificate.js';
+import { type CertificateIdentity, roles, urisOf } from '../../src/network/security/index.ts';
+import { issueCertificate } from '../../src/tools/cli/cert/issue-certificate.ts';
 
 const cluster = 'bench';
 const hourMs = 3_600_000;

@@ -1,13 +1,13 @@
 /** The entry of a process that uses a store: one behind connections, or one of its own. */
-import { serveIsolated } from '../harness/index.js';
-import { runAccounts } from './accounts-run.js';
-import { runClient } from './client-run.js';
-import { runLone } from './lone-run.js';
-import { runOffer } from './rates-run.js';
-import type { ChildRun } from './run-in-child.js';
-import { runHandshakes, runPaced } from './secure-run.js';
-import { runSteady } from './steady-run.js';
-import { runYcsb } from './ycsb-run.js';
+import { serveIsolated } from '../harness/index.ts';
+import { runAccounts } from './accounts-run.ts';
+import { runClient } from './client-run.ts';
+import { runLone } from './lone-run.ts';
+import { runOffer } from './rates-run.ts';
+import type { ChildRun } from './run-in-child.ts';
+import { runHandshakes, runPaced } from './secure-run.ts';
+import { runSteady } from './steady-run.ts';
+import { runYcsb } from './ycsb-run.ts';
 
 serveIsolated((request) => {
   const run = request as ChildRun;

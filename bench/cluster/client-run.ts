@@ -1,11 +1,11 @@
 /** Puts and gets through Themis' own client, or into a store in this process. */
 
-import { connect } from '../../src/api/client/index.js';
-import { open } from '../../src/api/database/index.js';
-import { inParallel } from '../../src/runtime/base/index.js';
-import { closedLoop, type Sample, type Timing } from '../harness/index.js';
-import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.js';
-import type { Place } from './processes.js';
+import { connect } from '../../src/api/client/index.ts';
+import { open } from '../../src/api/database/index.ts';
+import { inParallel } from '../../src/runtime/base/index.ts';
+import { closedLoop, type Sample, type Timing } from '../harness/index.ts';
+import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.ts';
+import type { Place } from './processes.ts';
 
 export interface ClientRun extends Place, Timing {
   readonly call: 'put' | 'get';

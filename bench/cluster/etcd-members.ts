@@ -2,12 +2,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { must, ThemisError } from '../../src/runtime/base/index.js';
-import type { SuiteResult } from '../harness/index.js';
-import { loadClient } from './accounts.js';
-import type { ClusterOptions } from './options.js';
-import { versionOf } from './primaries.js';
-import { endProcesses, freeAddresses, type KillableMembers } from './processes.js';
+import { must, ThemisError } from '../../src/runtime/base/index.ts';
+import type { SuiteResult } from '../harness/index.ts';
+import { loadClient } from './accounts.ts';
+import type { ClusterOptions } from './options.ts';
+import { versionOf } from './primaries.ts';
+import { endProcesses, freeAddresses, type KillableMembers } from './processes.ts';
 
 const startMsMax = 30_000;
 const retryMs = 20;

@@ -5,8 +5,8 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { hostPortOf, must, ThemisError } from '../../src/runtime/base/index.js';
-import { grpcMessageOf } from '../harness/index.js';
+import { hostPortOf, must, ThemisError } from '../../src/runtime/base/index.ts';
+import { grpcMessageOf } from '../harness/index.ts';
 
 const types = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, windowUpdate: 8 };
 const flags = { endStream: 1, ack: 1, endHeaders: 4 };

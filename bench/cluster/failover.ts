@@ -5,14 +5,14 @@
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../../src/api/client/index.js';
-import type { Themis } from '../../src/api/database/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import { rowsOf, type SuiteResult, sampleOfTimes } from '../harness/index.js';
-import { FreezableDisk } from './freezable-disk.js';
-import { type ClusterOptions, majority } from './options.js';
-import { endProcesses } from './processes.js';
-import { startNodes } from './themis-members.js';
+import { connect } from '../../src/api/client/index.ts';
+import type { Themis } from '../../src/api/database/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { rowsOf, type SuiteResult, sampleOfTimes } from '../harness/index.ts';
+import { FreezableDisk } from './freezable-disk.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { endProcesses } from './processes.ts';
+import { startNodes } from './themis-members.ts';
 
 const writerCount = 16;
 const pauseMs = 20;

@@ -2,18 +2,18 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../../src/api/client/index.js';
+import { connect } from '../../src/api/client/index.ts';
 import {
   processorMs,
   rowsOf,
   type SuiteResult,
   sampleOfTimes,
   timingOf,
-} from '../harness/index.js';
-import { type ClusterOptions, majority } from './options.js';
-import { pidsOf } from './processes.js';
-import { runInChild } from './run-in-child.js';
-import { startNodes } from './themis-members.js';
+} from '../harness/index.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { pidsOf } from './processes.ts';
+import { runInChild } from './run-in-child.ts';
+import { startNodes } from './themis-members.ts';
 
 const dataBytes = 10_000_000;
 const inFlight = 256;

@@ -7,12 +7,12 @@ import {
   type Sample,
   type SuiteResult,
   timingOf,
-} from '../harness/index.js';
-import { ycsbValueBytes } from '../kv/index.js';
-import { type ClusterOptions, majority } from './options.js';
-import { type Place, placeOf } from './processes.js';
-import { runInChild } from './run-in-child.js';
-import { startNodes } from './themis-members.js';
+} from '../harness/index.ts';
+import { ycsbValueBytes } from '../kv/index.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { type Place, placeOf } from './processes.ts';
+import { runInChild } from './run-in-child.ts';
+import { startNodes } from './themis-members.ts';
 
 const oneNodeValueBytes = 100;
 const ycsbInFlight = 64;

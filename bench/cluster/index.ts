@@ -3,8 +3,8 @@
  * May import: harness, kv (keys, values, measuring), and src.
  */
 
-export type { ClusterOptions } from './options.js';
-export { pidsOf } from './processes.js';
-export { renderClusterReport } from './report-text.js';
-export { runClusterSuite } from './suite.js';
-export { startThemis, type ThemisMembers } from './themis-members.js';
+export type { ClusterOptions } from './options.ts';
+export { pidsOf } from './processes.ts';
+export { renderClusterReport } from './report-text.ts';
+export { runClusterSuite } from './suite.ts';
+export { startThemis, type ThemisMembers } from './themis-members.ts';

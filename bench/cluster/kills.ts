@@ -4,14 +4,14 @@
  */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect } from '../../src/api/client/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import { rowsOf, type Sample, type SuiteResult } from '../harness/index.js';
-import { Meter } from '../kv/index.js';
-import { startEtcdPeer } from './etcd-members.js';
-import { type ClusterOptions, majority } from './options.js';
-import type { KillableMembers } from './processes.js';
-import { startThemis } from './themis-members.js';
+import { connect } from '../../src/api/client/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { rowsOf, type Sample, type SuiteResult } from '../harness/index.ts';
+import { Meter } from '../kv/index.ts';
+import { startEtcdPeer } from './etcd-members.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import type { KillableMembers } from './processes.ts';
+import { startThemis } from './themis-members.ts';
 
 /** Keys with this part have one shard. */
 const hot = '{hot}';

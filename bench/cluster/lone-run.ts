@@ -1,8 +1,8 @@
 /** The client of the workload `lone`: one call in flight, by the same code for every product. */
-import { assert, must } from '../../src/runtime/base/index.js';
-import { closedLoop, createRandomSource, randomText, type Sample } from '../harness/index.js';
-import { Meter, stringKey } from '../kv/index.js';
-import { type ClientName, connectAccounts, type LoneCalls, loadClient } from './accounts.js';
+import { assert, must } from '../../src/runtime/base/index.ts';
+import { closedLoop, createRandomSource, randomText, type Sample } from '../harness/index.ts';
+import { Meter, stringKey } from '../kv/index.ts';
+import { type ClientName, connectAccounts, type LoneCalls, loadClient } from './accounts.ts';
 
 export const loneCallNames = ['get', 'put', 'absent', 'increment', 'transfer', 'scan'] as const;
 type LoneCallName = (typeof loneCallNames)[number];

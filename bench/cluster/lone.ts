@@ -4,15 +4,15 @@
  * compiled all of a path, the slowest calls wait for its compiler.
  */
 import path from 'node:path';
-import { rowsOf, runInTurns, type Sample, type SuiteResult } from '../harness/index.js';
-import { type ClientName, loadClient } from './accounts.js';
-import { startEtcdForClient } from './etcd-members.js';
-import { type LoneRun, loneCallNames } from './lone-run.js';
-import { type ClusterOptions, majority } from './options.js';
-import { type Primary, startPostgres, startValkey, versionOf } from './primaries.js';
-import { pidsOf } from './processes.js';
-import { startChild } from './run-in-child.js';
-import { startThemis } from './themis-members.js';
+import { rowsOf, runInTurns, type Sample, type SuiteResult } from '../harness/index.ts';
+import { type ClientName, loadClient } from './accounts.ts';
+import { startEtcdForClient } from './etcd-members.ts';
+import { type LoneRun, loneCallNames } from './lone-run.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { type Primary, startPostgres, startValkey, versionOf } from './primaries.ts';
+import { pidsOf } from './processes.ts';
+import { startChild } from './run-in-child.ts';
+import { startThemis } from './themis-members.ts';
 
 /** In multiples of the first calls. The gets come first, and warm most of a write's path too. */
 const shares = { warmReads: 100, warmWrites: 10, measured: 20 };

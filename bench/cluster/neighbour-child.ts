@@ -1,7 +1,7 @@
 /** A client of neighbours.ts. It keeps its connections from one run to the next. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../../src/api/client/index.js';
-import { serveIsolated } from '../harness/index.js';
+import { connect } from '../../src/api/client/index.ts';
+import { serveIsolated } from '../harness/index.ts';
 
 export type HeavyLoad = 'scan' | 'getMany' | 'batch';
 

@@ -6,9 +6,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { entryUrl, IsolatedProcess } from '../harness/index.js';
-import type { HeavyLoad, NeighbourRun, NeighbourSample } from './neighbour-child.js';
-import { startNodes } from './themis-members.js';
+import { entryUrl, IsolatedProcess } from '../harness/index.ts';
+import type { HeavyLoad, NeighbourRun, NeighbourSample } from './neighbour-child.ts';
+import { startNodes } from './themis-members.ts';
 
 const { values } = parseArgs({
   options: {
@@ -29,7 +29,7 @@ function median(numbers: readonly number[]): number {
 const folder = mkdtempSync(path.join(tmpdir(), 'themis-neighbours-'));
 const nodes = await startNodes(folder, Number(values.nodes), { shards: Number(values.shards) });
 const [light, heavy] = ['light', 'heavy'].map((name) => {
-  const entry = entryUrl('../cluster/neighbour-child.js');
+  const entry = entryUrl('../cluster/neighbour-child.ts');
   return new IsolatedProcess<NeighbourRun>({ entry, name });
 }) as [IsolatedProcess<NeighbourRun>, IsolatedProcess<NeighbourRun>];
 const run = (load: NeighbourRun['load'], ms = Number(values.ms)): Promise<NeighbourSample> => {

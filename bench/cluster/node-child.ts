@@ -1,8 +1,8 @@
 /** The process of a node, with the heap of `themis node`. It serves until its parent ends it. */
 import { setFlagsFromString } from 'node:v8';
-import { startNode } from '../../src/api/server/index.js';
-import { memoryBytes } from '../../src/runtime/config/index.js';
-import { heapFlags } from '../../src/tools/cli/node/heap-flags.js';
+import { startNode } from '../../src/api/server/index.ts';
+import { memoryBytes } from '../../src/runtime/config/index.ts';
+import { heapFlags } from '../../src/tools/cli/node/heap-flags.ts';
 
 for (const flag of heapFlags(process.execArgv, memoryBytes)) setFlagsFromString(flag);
 

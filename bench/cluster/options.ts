@@ -1,5 +1,5 @@
 /** The options of the suite `cluster`. */
-import type { SuiteOptions, Timing } from '../harness/index.js';
+import type { SuiteOptions, Timing } from '../harness/index.ts';
 
 export interface ClusterOptions extends SuiteOptions, Timing {
   /** `none` leaves etcd out. */

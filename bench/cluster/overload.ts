@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { connect } from '../../src/api/client/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { startNodes } from './themis-members.js';
+import { connect } from '../../src/api/client/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { startNodes } from './themis-members.ts';
 
 const { values } = parseArgs({
   options: {

@@ -2,8 +2,8 @@
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { hostPortOf, must, ThemisError } from '../../src/runtime/base/index.js';
-import { endProcesses, freeAddresses } from './processes.js';
+import { hostPortOf, must, ThemisError } from '../../src/runtime/base/index.ts';
+import { endProcesses, freeAddresses } from './processes.ts';
 
 export interface Primary {
   readonly address: string;

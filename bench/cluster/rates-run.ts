@@ -1,5 +1,5 @@
 /** The client of the workload `rates`: puts at one offered rate, in an open loop. */
-import { codeOf, must } from '../../src/runtime/base/index.js';
+import { codeOf, must } from '../../src/runtime/base/index.ts';
 import {
   createRandomSource,
   openLoop,
@@ -7,10 +7,10 @@ import {
   realPacer,
   type Sample,
   type Timing,
-} from '../harness/index.js';
-import { Meter, stringKey } from '../kv/index.js';
-import { type Accounts, connectAccounts } from './accounts.js';
-import { connectEtcdPuts } from './etcd-puts.js';
+} from '../harness/index.ts';
+import { Meter, stringKey } from '../kv/index.ts';
+import { type Accounts, connectAccounts } from './accounts.ts';
+import { connectEtcdPuts } from './etcd-puts.ts';
 
 export interface OfferRun extends Timing {
   /** Puts a second. */

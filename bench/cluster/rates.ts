@@ -4,14 +4,14 @@
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { assert } from '../../src/runtime/base/index.js';
-import { figure, inTurn, rowsOf, type SuiteResult } from '../harness/index.js';
-import { type EtcdMembers, startEtcdPeer } from './etcd-members.js';
-import { type ClusterOptions, majority } from './options.js';
-import { type Members, pidsOf } from './processes.js';
-import type { Offer, OfferRun } from './rates-run.js';
-import { startChild } from './run-in-child.js';
-import { startThemis } from './themis-members.js';
+import { assert } from '../../src/runtime/base/index.ts';
+import { figure, inTurn, rowsOf, type SuiteResult } from '../harness/index.ts';
+import { type EtcdMembers, startEtcdPeer } from './etcd-members.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { type Members, pidsOf } from './processes.ts';
+import type { Offer, OfferRun } from './rates-run.ts';
+import { startChild } from './run-in-child.ts';
+import { startThemis } from './themis-members.ts';
 
 const warmupRate = 8_000;
 /** A window has at least the puts of this rate: 15,000 in 5 s, so 15 lie beyond the p99.9. */

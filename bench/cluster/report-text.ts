@@ -1,5 +1,5 @@
 /** The suite's report within 80 columns. */
-import { type BenchReport, figure, renderEnvironment, renderTable } from '../harness/index.js';
+import { type BenchReport, figure, renderEnvironment, renderTable } from '../harness/index.ts';
 
 export function renderClusterReport({ environment, notes, rows }: BenchReport): string {
   const calls = renderTable({

@@ -1,12 +1,12 @@
 /** A restore into three new nodes with four shards, beside batched puts of the same entries. */
 import path from 'node:path';
-import { connect, open, restore, type Themis } from '../../src/index.js';
-import { inParallel } from '../../src/runtime/base/index.js';
-import { inFolder, rowsOf, runInTurns, type SuiteResult } from '../harness/index.js';
-import { Meter } from '../kv/index.js';
-import { type ClusterOptions, majority } from './options.js';
-import { pidsOf } from './processes.js';
-import { startNodes } from './themis-members.js';
+import { connect, open, restore, type Themis } from '../../src/index.ts';
+import { inParallel } from '../../src/runtime/base/index.ts';
+import { inFolder, rowsOf, runInTurns, type SuiteResult } from '../harness/index.ts';
+import { Meter } from '../kv/index.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { pidsOf } from './processes.ts';
+import { startNodes } from './themis-members.ts';
 
 const batchKeys = 1_000;
 const batchesAtOnce = 8;

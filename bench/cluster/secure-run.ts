@@ -9,10 +9,10 @@ import {
   createSecureContext,
   type TLSSocket,
 } from 'node:tls';
-import { connect } from '../../src/api/client/index.js';
-import { assert, codeOf, hostPortOf, must } from '../../src/runtime/base/index.js';
-import { openLoop, realPacer, type Sample, type Timing } from '../harness/index.js';
-import { keyOf, Meter, ValueSource } from '../kv/index.js';
+import { connect } from '../../src/api/client/index.ts';
+import { assert, codeOf, hostPortOf, must } from '../../src/runtime/base/index.ts';
+import { openLoop, realPacer, type Sample, type Timing } from '../harness/index.ts';
+import { keyOf, Meter, ValueSource } from '../kv/index.ts';
 
 interface SecureNodes {
   readonly nodes: readonly string[];

@@ -1,12 +1,12 @@
 /** Nodes with mutual TLS: puts that arrive at a fixed rate, and new connections. */
 import path from 'node:path';
-import { rowsOf, runInTurns, type SuiteResult, timingOf } from '../harness/index.js';
-import { writeCertificates } from './certificates.js';
-import { type ClusterOptions, majority } from './options.js';
-import { pidsOf } from './processes.js';
-import { runInChild } from './run-in-child.js';
-import type { HandshakeRun, PacedRun } from './secure-run.js';
-import { startNodes } from './themis-members.js';
+import { rowsOf, runInTurns, type SuiteResult, timingOf } from '../harness/index.ts';
+import { writeCertificates } from './certificates.ts';
+import { type ClusterOptions, majority } from './options.ts';
+import { pidsOf } from './processes.ts';
+import { runInChild } from './run-in-child.ts';
+import type { HandshakeRun, PacedRun } from './secure-run.ts';
+import { startNodes } from './themis-members.ts';
 
 const layouts = {
   secure: { count: 3, atOnce: 30, times: 20, durability: majority },

@@ -1,15 +1,15 @@
 /** Puts at a fixed rate through a client for Node.js, ours or that of etcd, by the same code. */
 import { randomBytes } from 'node:crypto';
-import { must } from '../../src/runtime/base/index.js';
+import { must } from '../../src/runtime/base/index.ts';
 import {
   createRandomSource,
   openLoop,
   realPacer,
   type Sample,
   type Timing,
-} from '../harness/index.js';
-import { Meter } from '../kv/index.js';
-import { type Accounts, connectAccounts, loadClient } from './accounts.js';
+} from '../harness/index.ts';
+import { Meter } from '../kv/index.ts';
+import { type Accounts, connectAccounts, loadClient } from './accounts.ts';
 
 export interface SteadyRun extends Timing {
   readonly product: 'themis' | 'etcd';

@@ -1,13 +1,13 @@
 /** The latency of one node beside one member of etcd, at a rate that both clients sustain. */
 import path from 'node:path';
-import { must } from '../../src/runtime/base/index.js';
-import { rowsOf, runInTurns, type SuiteResult, timingOf } from '../harness/index.js';
-import { type EtcdMembers, startEtcdForClient } from './etcd-members.js';
-import type { ClusterOptions } from './options.js';
-import { type Members, pidsOf } from './processes.js';
-import { runInChild } from './run-in-child.js';
-import type { SteadyRun } from './steady-run.js';
-import { startThemis } from './themis-members.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { rowsOf, runInTurns, type SuiteResult, timingOf } from '../harness/index.ts';
+import { type EtcdMembers, startEtcdForClient } from './etcd-members.ts';
+import type { ClusterOptions } from './options.ts';
+import { type Members, pidsOf } from './processes.ts';
+import { runInChild } from './run-in-child.ts';
+import type { SteadyRun } from './steady-run.ts';
+import { startThemis } from './themis-members.ts';
 
 export async function measureSteady(options: ClusterOptions, result: SuiteResult): Promise<void> {
   const { folder, valueBytes, rates } = options;

@@ -2,21 +2,21 @@
  * Suite `cluster`: nodes and their clients as processes of their own, on one disk, beside members
  * of etcd. Both clusters run all the time, and are loaded in turns.
  */
-import { chosenOf, emptyResult, inFolder, type SuiteResult } from '../harness/index.js';
-import { ycsbWorkloads } from '../kv/index.js';
-import { accountWorkloads } from './accounts-run.js';
-import { measureAccounts } from './accounts-suite.js';
-import { measureCalls } from './calls.js';
-import { measureFailover } from './failover.js';
-import { measureIdle, measureMemory } from './footprint.js';
-import { measureOne, measureYcsb } from './forms.js';
-import { measureLeaderFaults } from './kills.js';
-import { measureLone } from './lone.js';
-import type { ClusterOptions } from './options.js';
-import { measureRates } from './rates.js';
-import { measureRestore } from './restore.js';
-import { measureSecure } from './secure.js';
-import { measureSteady } from './steady.js';
+import { chosenOf, emptyResult, inFolder, type SuiteResult } from '../harness/index.ts';
+import { ycsbWorkloads } from '../kv/index.ts';
+import { accountWorkloads } from './accounts-run.ts';
+import { measureAccounts } from './accounts-suite.ts';
+import { measureCalls } from './calls.ts';
+import { measureFailover } from './failover.ts';
+import { measureIdle, measureMemory } from './footprint.ts';
+import { measureOne, measureYcsb } from './forms.ts';
+import { measureLeaderFaults } from './kills.ts';
+import { measureLone } from './lone.ts';
+import type { ClusterOptions } from './options.ts';
+import { measureRates } from './rates.ts';
+import { measureRestore } from './restore.ts';
+import { measureSecure } from './secure.ts';
+import { measureSteady } from './steady.ts';
 
 /** Adds the rows of `options.workloads` to the result. */
 type Measure = (options: ClusterOptions, result: SuiteResult) => Promise<void>;

@@ -2,12 +2,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { connect } from '../../src/api/client/index.js';
-import { RpcClient, statusOf } from '../../src/network/rpc/index.js';
-import { must, ThemisError } from '../../src/runtime/base/index.js';
-import { nodeTimers } from '../../src/runtime/io/index.js';
-import { entryUrl } from '../harness/index.js';
-import { endProcesses, freeAddresses, type KillableMembers } from './processes.js';
+import { connect } from '../../src/api/client/index.ts';
+import { RpcClient, statusOf } from '../../src/network/rpc/index.ts';
+import { must, ThemisError } from '../../src/runtime/base/index.ts';
+import { nodeTimers } from '../../src/runtime/io/index.ts';
+import { entryUrl } from '../harness/index.ts';
+import { endProcesses, freeAddresses, type KillableMembers } from './processes.ts';
 
 export interface ThemisMembers extends KillableMembers {
   /** Writes a key, and finds its shard: `leader` and `applied` are about that one. */
@@ -33,7 +33,7 @@ export async function startNodes(
   const addresses = await freeAddresses(count);
   const processes: ChildProcess[] = [];
   const start = (at: number): Promise<void> => {
-    const child = fork(entryUrl('../cluster/node-child.js'));
+    const child = fork(entryUrl('../cluster/node-child.ts'));
     processes[at] = child;
     const directory = path.join(folder, `${at}`);
     return begin(child, { ...options, directory, listen: addresses[at], peers: addresses });

@@ -1,14 +1,14 @@
 /** Unary calls from h2load: the same bytes for Themis and etcd, whose messages agree so far. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ThemisError } from '../../src/runtime/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
 import {
   loadUnary as loadCalls,
   processorMs,
   type Sample,
   sampleOfTimes,
   type UnaryLoad,
-} from '../harness/index.js';
-import { type Members, pidsOf } from './processes.js';
+} from '../harness/index.ts';
+import { type Members, pidsOf } from './processes.ts';
 
 export interface UnaryRun extends Omit<UnaryLoad, 'url' | 'calls'> {
   readonly members: Members;

@@ -1,9 +1,9 @@
 /** YCSB over one of our stores: behind connections, or in this process. */
-import { connect } from '../../src/api/client/index.js';
-import { packageVersion } from '../../src/runtime/io/index.js';
-import type { Sample, Timing } from '../harness/index.js';
-import { type LoadedPeer, loadKv, loadPeer, runKv, themisName, themisPeerOf } from '../kv/index.js';
-import type { Place } from './processes.js';
+import { connect } from '../../src/api/client/index.ts';
+import { packageVersion } from '../../src/runtime/io/index.ts';
+import type { Sample, Timing } from '../harness/index.ts';
+import { type LoadedPeer, loadKv, loadPeer, runKv, themisName, themisPeerOf } from '../kv/index.ts';
+import type { Place } from './processes.ts';
 
 export interface YcsbRun extends Place, Timing {
   readonly ycsb: string;

@@ -1,5 +1,5 @@
 /** The entry of a process that runs one measurement. */
-import { serveIsolated } from '../harness/index.js';
-import { type ConsensusRun, runConsensus } from './run.js';
+import { serveIsolated } from '../harness/index.ts';
+import { type ConsensusRun, runConsensus } from './run.ts';
 
 serveIsolated((request) => runConsensus(request as ConsensusRun));

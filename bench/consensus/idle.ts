@@ -5,18 +5,18 @@
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { clusterBackendsFor } from '../../src/api/database/open-replicas.js';
-import type { GroupListener } from '../../src/cluster/replica/driver/driven-group.js';
-import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { limits, type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.js';
-import type { Network } from '../../src/runtime/io/index.js';
-import { MetricsArena } from '../../src/runtime/telemetry/index.js';
-import type { Log } from '../../src/storage/wal/index.js';
-import type { Backend } from '../../src/store/core/backend/backend.js';
-import { openFolder, prepareFolder } from '../../src/store/core/folder/folder.js';
-import { firstGroup, firstMembership } from '../../src/store/core/log/first-group.js';
-import { defineMetrics } from '../../src/store/core/metrics/metric-catalog.js';
+import { clusterBackendsFor } from '../../src/api/database/open-replicas.ts';
+import type { GroupListener } from '../../src/cluster/replica/driver/driven-group.ts';
+import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.ts';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { limits, type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.ts';
+import type { Network } from '../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../src/runtime/telemetry/index.ts';
+import type { Log } from '../../src/storage/wal/index.ts';
+import type { Backend } from '../../src/store/core/backend/backend.ts';
+import { openFolder, prepareFolder } from '../../src/store/core/folder/folder.ts';
+import { firstGroup, firstMembership } from '../../src/store/core/log/first-group.ts';
+import { defineMetrics } from '../../src/store/core/metrics/metric-catalog.ts';
 
 export interface IdleRun {
   readonly kind: 'idle';

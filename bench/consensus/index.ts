@@ -3,4 +3,4 @@
  * is down or slow. May import: harness, kv (keys, values, measuring), check (syncs, wake-ups), and
  * src.
  */
-export { runConsensusSuite } from './suite.js';
+export { runConsensusSuite } from './suite.ts';

@@ -9,10 +9,10 @@ import {
   realPacer,
   type Sample,
   type Timing,
-} from '../harness/index.js';
-import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.js';
-import { type IdleResult, type IdleRun, measureIdle } from './idle.js';
-import { openSetting, type Setting, type Subject } from './setting.js';
+} from '../harness/index.ts';
+import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.ts';
+import { type IdleResult, type IdleRun, measureIdle } from './idle.ts';
+import { openSetting, type Setting, type Subject } from './setting.ts';
 
 interface WriteRun extends Timing {
   readonly folder: string;

@@ -1,13 +1,13 @@
 /** The store under measurement: one voter, or three replicas in this process, healthy or not. */
 
-import { clusterBackendsFor } from '../../src/api/database/open-replicas.js';
-import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
-import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.js';
-import { must } from '../../src/runtime/base/index.js';
-import { type ThemisOptions, validateOptions } from '../../src/runtime/config/index.js';
-import { nodeTimers } from '../../src/runtime/io/index.js';
-import { openStore } from '../../src/store/core/plain/open-store.js';
-import { SlowNetwork } from './slow-network.js';
+import { clusterBackendsFor } from '../../src/api/database/open-replicas.ts';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.ts';
+import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { type ThemisOptions, validateOptions } from '../../src/runtime/config/index.ts';
+import { nodeTimers } from '../../src/runtime/io/index.ts';
+import { openStore } from '../../src/store/core/plain/open-store.ts';
+import { SlowNetwork } from './slow-network.ts';
 
 export const settings = ['three replicas', 'one dead', 'one slow', 'one voter'] as const;
 export type Setting = (typeof settings)[number];

@@ -1,5 +1,5 @@
 /** A network that delays the packets to one node. The node itself is as fast as the others. */
-import type { Network, Timers, Transport } from '../../src/runtime/io/index.js';
+import type { Network, Timers, Transport } from '../../src/runtime/io/index.ts';
 
 export class SlowNetwork implements Network {
   readonly #network: Network;

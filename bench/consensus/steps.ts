@@ -1,6 +1,6 @@
 /** The unavoidable steps of a durable write on this machine: one sync, and thread wake-ups. */
-import { nodeFileSystem } from '../../src/runtime/io/index.js';
-import { measureSync, measureWakeUp } from '../check/index.js';
+import { nodeFileSystem } from '../../src/runtime/io/index.ts';
+import { measureSync, measureWakeUp } from '../check/index.ts';
 
 export interface Steps {
   readonly syncUs: number;

@@ -18,12 +18,12 @@ import {
   type SuiteOptions,
   type SuiteResult,
   type Timing,
-} from '../harness/index.js';
-import type { IdleResult } from './idle.js';
-import type { ConsensusRun } from './run.js';
-import { settings } from './setting.js';
-import { measureSteps, type Steps } from './steps.js';
-import { judgeDurability, judgeIdle, judgePuts } from './verdicts.js';
+} from '../harness/index.ts';
+import type { IdleResult } from './idle.ts';
+import type { ConsensusRun } from './run.ts';
+import { settings } from './setting.ts';
+import { measureSteps, type Steps } from './steps.ts';
+import { judgeDurability, judgeIdle, judgePuts } from './verdicts.ts';
 
 export interface ConsensusSuiteOptions extends SuiteOptions, Timing {
   /** Puts in flight. */
@@ -100,7 +100,7 @@ type WithoutFolder<Run> = Run extends ConsensusRun ? Omit<Run, 'folder'> : never
 
 /** In a process and a folder of its own. */
 function isolated<T>(options: ConsensusSuiteOptions, run: WithoutFolder<ConsensusRun>): Promise<T> {
-  const entry = entryUrl('../consensus/child.js');
+  const entry = entryUrl('../consensus/child.ts');
   return inFolder(options.folder, (folder) => {
     return runIsolated<T>({ entry, request: { ...run, folder }, name: `consensus ${run.kind}` });
   });

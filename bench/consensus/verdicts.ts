@@ -1,8 +1,8 @@
 /** Targets of replicas, as ratios of measurements from the same rounds. */
-import { figure, median, medianRatio, type Sample, type Verdict } from '../harness/index.js';
-import type { IdleResult } from './idle.js';
-import type { Setting } from './setting.js';
-import type { Steps } from './steps.js';
+import { figure, median, medianRatio, type Sample, type Verdict } from '../harness/index.ts';
+import type { IdleResult } from './idle.ts';
+import type { Setting } from './setting.ts';
+import type { Steps } from './steps.ts';
 
 type Samples = ReadonlyMap<string, readonly Sample[]>;
 

@@ -1,9 +1,9 @@
 /** Workload `disk` of the suite `cost`: the size of closed stores and backups that hold little. */
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { open } from '../../src/index.js';
-import { MiB } from '../../src/runtime/base/index.js';
-import { diskBytes, figure, inFolder, type Verdict } from '../harness/index.js';
+import { open } from '../../src/index.ts';
+import { MiB } from '../../src/runtime/base/index.ts';
+import { diskBytes, figure, inFolder, type Verdict } from '../harness/index.ts';
 
 interface WrittenStore {
   put(key: string, value: string): Promise<void>;

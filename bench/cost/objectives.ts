@@ -3,18 +3,18 @@
  * pages of a node with 64 shards and 30 days of history take.
  */
 import { join } from 'node:path';
-import { open, startNode } from '../../src/index.js';
+import { open, startNode } from '../../src/index.ts';
 import {
   keepProcessAlive,
   nodeClock,
   nodeHostMeter,
   nodeTimers,
-} from '../../src/runtime/io/index.js';
-import { HistoryFile, historyName } from '../../src/runtime/slo/history-file.js';
-import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/runtime/slo/index.js';
-import { shardAt, Tally } from '../../src/runtime/slo/tally.js';
-import { Windows } from '../../src/runtime/slo/windows.js';
-import { median } from '../harness/index.js';
+} from '../../src/runtime/io/index.ts';
+import { HistoryFile, historyName } from '../../src/runtime/slo/history-file.ts';
+import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/runtime/slo/index.ts';
+import { shardAt, Tally } from '../../src/runtime/slo/tally.ts';
+import { Windows } from '../../src/runtime/slo/windows.ts';
+import { median } from '../harness/index.ts';
 
 const clock = nodeClock();
 const nextTick = () => new Promise<void>((resolve) => setImmediate(resolve));

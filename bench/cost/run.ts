@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
-import { diskBytes } from '../harness/index.js';
+import { diskBytes } from '../harness/index.ts';
 
 export const engines = ['themis', 'classic-level'] as const;
 export type Engine = (typeof engines)[number];
@@ -69,7 +69,7 @@ export async function runCost({ engine, folder, kind, stores }: CostRun): Promis
 
 /** Loads the code of this engine alone. */
 async function openStore(engine: Engine, folder: string) {
-  if (engine === 'themis') return (await import('../../src/index.js')).open(folder);
+  if (engine === 'themis') return (await import('../../src/index.ts')).open(folder);
   const { ClassicLevel } = await import('classic-level');
   const level = new ClassicLevel(folder);
   await level.open();

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { packageFolder } from '../../src/runtime/io/index.js';
+import { packageFolder } from '../../src/runtime/io/index.ts';
 import {
   emptyResult,
   figure,
@@ -21,7 +21,7 @@ import {
   type SuiteOptions,
   type SuiteResult,
   sampleOfTimes,
-} from '../harness/index.js';
+} from '../harness/index.ts';
 
 interface Program {
   readonly name: string;

@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { MiB } from '../../src/runtime/base/index.js';
+import { MiB } from '../../src/runtime/base/index.ts';
 import {
   chosenOf,
   emptyResult,
@@ -22,11 +22,11 @@ import {
   type SuiteResult,
   sampleOfTimes,
   type Verdict,
-} from '../harness/index.js';
-import { measureDisk } from './disk.js';
-import { measureObjectives } from './objectives.js';
-import { type Cost, type CostRun, type Engine, engines } from './run.js';
-import { measureStarts } from './start.js';
+} from '../harness/index.ts';
+import { measureDisk } from './disk.ts';
+import { measureObjectives } from './objectives.ts';
+import { type Cost, type CostRun, type Engine, engines } from './run.ts';
+import { measureStarts } from './start.ts';
 
 export interface CostSuiteOptions extends SuiteOptions {
   /** How many stores are opened one after the other. */
@@ -97,7 +97,7 @@ async function measure(workload: Workload, engine: Engine, stores: number, folde
 
 function runOne(request: CostRun): Promise<Cost> {
   const name = `cost ${request.kind} ${request.engine}`;
-  return runIsolated({ entry: entryUrl('../cost/child.js'), request, name });
+  return runIsolated({ entry: entryUrl('../cost/child.ts'), request, name });
 }
 
 function sampleOf(wallMs: readonly number[], cpuMs: number, rssMiB: number): Sample {

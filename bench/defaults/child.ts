@@ -1,9 +1,9 @@
 /** The entry of a process that holds the store of one contestant for all windows of a workload. */
 import { setTimeout } from 'node:timers/promises';
-import { must } from '../../src/runtime/base/index.js';
-import { Span, serveIsolated } from '../harness/index.js';
-import { loadSubject, type SubjectOptions, warmSubject } from './load.js';
-import { type OperationName, operations, type Subject, type Window } from './operations.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { Span, serveIsolated } from '../harness/index.ts';
+import { loadSubject, type SubjectOptions, warmSubject } from './load.ts';
+import { type OperationName, operations, type Subject, type Window } from './operations.ts';
 
 export type DefaultsRequest =
   | ({ readonly kind: 'load' } & SubjectOptions)

@@ -1,5 +1,5 @@
 /** Keys and values in each encoding. A value names its key, and half of it is random. */
-import { randomText } from '../harness/index.js';
+import { randomText } from '../harness/index.ts';
 import {
   type Encoding,
   keyBytes,
@@ -9,7 +9,7 @@ import {
   ValueSource,
   ycsbStringKey,
   ycsbValueBytes,
-} from '../kv/index.js';
+} from '../kv/index.ts';
 
 export const valueBytes = 100;
 const randomBytes = valueBytes / 2;

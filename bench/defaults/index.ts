@@ -2,5 +2,5 @@
  * bench/defaults: reads and writes with default options, strings and JSON, within the cache and
  * beyond it. May import: harness, kv, and base of src.
  */
-export { createCodec } from './codecs.js';
-export { runDefaultsSuite } from './suite.js';
+export { createCodec } from './codecs.ts';
+export { runDefaultsSuite } from './suite.ts';

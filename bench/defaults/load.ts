@@ -1,8 +1,8 @@
 /** Brings a store into the state in which it is measured: loaded, compacted and warm. */
-import { createRandomSource } from '../harness/index.js';
-import { type Encoding, moduleOf, Shuffle, untilWritesRest, YcsbRecords } from '../kv/index.js';
-import { createCodec, createYcsbCodec } from './codecs.js';
-import { checkedGet, type Subject } from './operations.js';
+import { createRandomSource } from '../harness/index.ts';
+import { type Encoding, moduleOf, Shuffle, untilWritesRest, YcsbRecords } from '../kv/index.ts';
+import { createCodec, createYcsbCodec } from './codecs.ts';
+import { checkedGet, type Subject } from './operations.ts';
 
 export interface SubjectOptions {
   readonly contestant: string;

@@ -1,6 +1,6 @@
 /** The operations that the suite `defaults` measures. Each checks the results of the store. */
-import { assert, must } from '../../src/runtime/base/index.js';
-import { closedLoop, type RandomSource, type Sample, syncLoop } from '../harness/index.js';
+import { assert, must } from '../../src/runtime/base/index.ts';
+import { closedLoop, type RandomSource, type Sample, syncLoop } from '../harness/index.ts';
 import {
   Meter,
   type Peer,
@@ -8,8 +8,8 @@ import {
   type YcsbLetter,
   type YcsbRecords,
   ycsbRequests,
-} from '../kv/index.js';
-import { addToBalance, type Codec, readBalance } from './codecs.js';
+} from '../kv/index.ts';
+import { addToBalance, type Codec, readBalance } from './codecs.ts';
 
 /** An open store, with the state that lasts from one window to the next. */
 export interface Subject {

@@ -1,7 +1,7 @@
 /** Suite `defaults`: Themis and its peers as services use them, with strings and JSON. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { must } from '../../src/runtime/base/index.js';
+import { must } from '../../src/runtime/base/index.ts';
 import {
   emptyResult,
   entryUrl,
@@ -15,11 +15,11 @@ import {
   type SuiteOptions,
   type SuiteResult,
   type Timing,
-} from '../harness/index.js';
-import { loadPeer, type PeerModule, themisName, ycsbValueBytes } from '../kv/index.js';
-import type { DefaultsRequest } from './child.js';
-import { valueBytes } from './codecs.js';
-import { chooseWorkloads, type DefaultsWorkload, type Measurement } from './workloads.js';
+} from '../harness/index.ts';
+import { loadPeer, type PeerModule, themisName, ycsbValueBytes } from '../kv/index.ts';
+import type { DefaultsRequest } from './child.ts';
+import { valueBytes } from './codecs.ts';
+import { chooseWorkloads, type DefaultsWorkload, type Measurement } from './workloads.ts';
 
 /** `warmupMs` precedes the first window of a measurement in Themis. */
 export interface DefaultsSuiteOptions extends SuiteOptions, Timing {
@@ -73,7 +73,7 @@ async function runWorkload(
   const keys = { empty: 0, cached: cachedKeys, large: largeKeys, ycsb: ycsbKeys }[size];
   const shape = { encoding, isYcsb: size === 'ycsb', isLarge: size === 'large', keys, seed };
   const entrants = modules.map((module): Entrant => {
-    const entry = entryUrl('../defaults/child.js');
+    const entry = entryUrl('../defaults/child.ts');
     return { module, child: new IsolatedProcess({ entry, name: `${name} of ${module.name}` }) };
   });
   try {

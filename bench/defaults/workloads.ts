@@ -1,7 +1,7 @@
 /** The workloads of the suite `defaults`: a store, and the measurements that share it. */
-import { chosenOf } from '../harness/index.js';
-import { type Encoding, inlineName, themisName } from '../kv/index.js';
-import type { OperationName } from './operations.js';
+import { chosenOf } from '../harness/index.ts';
+import { type Encoding, inlineName, themisName } from '../kv/index.ts';
+import type { OperationName } from './operations.ts';
 
 export interface Measurement {
   readonly operation: OperationName;

@@ -4,8 +4,8 @@
  */
 import { performance } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
-import { Coder, loadCodingKernel, Slab, type SlabMemory } from '../../src/runtime/kernel/index.js';
-import { codingWords } from './coding-words.js';
+import { Coder, loadCodingKernel, Slab, type SlabMemory } from '../../src/runtime/kernel/index.ts';
+import { codingWords } from './coding-words.ts';
 
 export interface CodingThreadData extends SlabMemory {
   readonly data: number;

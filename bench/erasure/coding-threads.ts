@@ -1,11 +1,11 @@
 /** Several threads that encode stripes of one slab at the same time. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import type { Slab } from '../../src/runtime/kernel/index.js';
-import { entryUrl } from '../harness/index.js';
-import type { CodingThreadData } from './coding-thread.js';
-import { codingWords } from './coding-words.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import type { Slab } from '../../src/runtime/kernel/index.ts';
+import { entryUrl } from '../harness/index.ts';
+import type { CodingThreadData } from './coding-thread.ts';
+import { codingWords } from './coding-words.ts';
 
 export interface ThreadsRun {
   readonly slab: Slab;
@@ -30,7 +30,7 @@ export async function encodeInThreads(run: ThreadsRun): Promise<number> {
       ...{ memory, byteLength, data, parity, shardBytes, offset, words },
       warmupMs: sampleMs,
     };
-    return new Worker(entryUrl('../erasure/coding-thread.js'), { workerData });
+    return new Worker(entryUrl('../erasure/coding-thread.ts'), { workerData });
   });
   try {
     const rates = Promise.all(workers.map(async (worker) => (await once(worker, 'message'))[0]));

@@ -1,10 +1,10 @@
 /**
  * Coding contestants in Node: our Coder over stripes in a slab, or a package over the first stripe.
  */
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { Coder, type CodingKernel, loadKernel, type Slab } from '../../src/runtime/kernel/index.js';
-import type { TimedContestant } from '../harness/index.js';
-import type { CodecModule } from './peer.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { Coder, type CodingKernel, loadKernel, type Slab } from '../../src/runtime/kernel/index.ts';
+import type { TimedContestant } from '../harness/index.ts';
+import type { CodecModule } from './peer.ts';
 
 /** Stripes of one shape in a slab, contiguous, warm (one again and again) or cold (in turns). */
 export interface Cell {

@@ -4,6 +4,6 @@
  * May import: harness, and base and kernel of src.
  */
 
-export { compileKernels, parseFigure } from './kernels.js';
-export { addonPeers, loadCodec, wasmPeers } from './peer.js';
-export { runErasureSuite } from './suite.js';
+export { compileKernels, parseFigure } from './kernels.ts';
+export { addonPeers, loadCodec, wasmPeers } from './peer.ts';
+export { runErasureSuite } from './suite.ts';

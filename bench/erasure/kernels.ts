@@ -6,8 +6,8 @@ import { execFile, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf, ThemisError } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
+import { messageOf, ThemisError } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
 
 export const erasureOperations = [
   'encode',

@@ -9,8 +9,8 @@
  *   calls     what a call costs: shards of no bytes and of one vector
  *   workers   two threads on one slab against one, in cache
  */
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { type CodingKernel, loadCodingKernel, Slab } from '../../src/runtime/kernel/index.js';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { type CodingKernel, loadCodingKernel, Slab } from '../../src/runtime/kernel/index.ts';
 import {
   createRandomSource,
   inTurn,
@@ -19,17 +19,17 @@ import {
   sampleOf,
   sampleOfRate,
   type TimedContestant,
-} from '../harness/index.js';
-import { encodeInThreads } from './coding-threads.js';
+} from '../harness/index.ts';
+import { encodeInThreads } from './coding-threads.ts';
 import {
   type Cell,
   type CodingWork,
   coderContestant,
   peerContestant,
   shapes,
-} from './contestants.js';
-import { runKernels } from './kernels.js';
-import { addonPeers, type CodecModule, loadCodec, wasmPeers } from './peer.js';
+} from './contestants.ts';
+import { runKernels } from './kernels.ts';
+import { addonPeers, type CodecModule, loadCodec, wasmPeers } from './peer.ts';
 
 export const nodeOperations = ['packages', 'wasm', 'coders', 'addon', 'calls', 'workers'] as const;
 export type NodeOperation = (typeof nodeOperations)[number];

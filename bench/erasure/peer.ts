@@ -4,8 +4,8 @@
  */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { codeOf, messageOf } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
+import { codeOf, messageOf } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
 
 /** Contiguous shards, data first. */
 export interface PeerStripe {

@@ -12,20 +12,20 @@ import {
   type SuiteOptions,
   type SuiteResult,
   sampleOfRate,
-} from '../harness/index.js';
+} from '../harness/index.ts';
 import {
   compileKernels,
   type ErasureOperation,
   erasureOperations,
   type KernelsFigure,
   runKernels,
-} from './kernels.js';
+} from './kernels.ts';
 import {
   type CellFigures,
   type NodeOperation,
   type NodeResult,
   nodeOperations,
-} from './node-run.js';
+} from './node-run.ts';
 
 export interface ErasureSuiteOptions extends SuiteOptions {
   readonly sampleMs: number;
@@ -99,7 +99,7 @@ async function measureNode(
   { rounds, sampleMs, coldMiB, withPeers }: ErasureSuiteOptions,
 ): Promise<NodeResult> {
   const result = await runIsolated({
-    entry: entryUrl('../erasure/node-child.js'),
+    entry: entryUrl('../erasure/node-child.ts'),
     request: { operation, program, rounds, sampleMs, coldMiB, withPeers },
     environment: { UV_THREADPOOL_SIZE: '1' },
     name: `erasure ${operation}`,

@@ -4,8 +4,8 @@
  * these tails say nothing about a fixed arrival rate: open-loop.ts does.
  */
 import { performance } from 'node:perf_hooks';
-import type { Histogram } from './histogram.js';
-import type { Span } from './span.js';
+import type { Histogram } from './histogram.ts';
+import type { Span } from './span.ts';
 
 export interface ClosedLoopOptions {
   readonly writers: number;

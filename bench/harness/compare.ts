@@ -3,9 +3,9 @@
  * of either run's rounds and a tenth, by which runs of one program on one machine differ.
  */
 import fs from 'node:fs';
-import { decodeFileText, messageOf, ThemisError } from '../../src/runtime/base/index.js';
-import type { BenchReport, Change, Row } from './report.js';
-import { median } from './rounds.js';
+import { decodeFileText, messageOf, ThemisError } from '../../src/runtime/base/index.ts';
+import type { BenchReport, Change, Row } from './report.ts';
+import { median } from './rounds.ts';
 
 const noiseFloor = 0.1;
 

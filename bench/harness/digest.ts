@@ -2,7 +2,7 @@
  * A hash of the data that a workload read. It keeps the work from being optimised away, and shows
  * that contestants did the same work. It does not depend on the order of concurrent replies.
  */
-import { mix32 } from './random.js';
+import { mix32 } from './random.ts';
 
 export class Digest {
   #sum = 0;

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { codeOf } from '../../src/runtime/base/index.js';
+import { codeOf } from '../../src/runtime/base/index.ts';
 
 const blockBytes = 512;
 const pauseMinMs = 100;

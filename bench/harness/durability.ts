@@ -3,7 +3,7 @@
  * cache, and only `fcntl(F_FULLFSYNC)` flushes it.
  * On Linux and Windows, the usual syncs flush it, so every contestant is durable.
  */
-import type { Row } from './report.js';
+import type { Row } from './report.ts';
 
 /** By the start of a contestant's name. The comments name the source of each row. */
 const onMacOs: readonly { readonly name: string; readonly isDurable: boolean }[] = [

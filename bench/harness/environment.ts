@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { packageFolder, packageVersion } from '../../src/runtime/io/index.js';
+import { packageFolder, packageVersion } from '../../src/runtime/io/index.ts';
 
 export interface Environment {
   readonly themis: string;

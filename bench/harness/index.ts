@@ -2,14 +2,14 @@
  * harness: runs and reports benchmarks, independent of their subject. Rounds in turns, closed and
  * open loops, histograms, distributions, environment, reports. May import: base.
  */
-export { closedLoop, syncLoop } from './closed-loop.js';
-export { compareReports, readReport } from './compare.js';
-export { Digest } from './digest.js';
-export { diskBytes, withDiskPeak } from './disk-usage.js';
-export { judgeSyncs } from './durability.js';
-export { entryUrl } from './entry-url.js';
-export { describeEnvironment, type Environment, renderEnvironment } from './environment.js';
-export { EventLoopMonitor, type EventLoopResult } from './event-loop.js';
+export { closedLoop, syncLoop } from './closed-loop.ts';
+export { compareReports, readReport } from './compare.ts';
+export { Digest } from './digest.ts';
+export { diskBytes, withDiskPeak } from './disk-usage.ts';
+export { judgeSyncs } from './durability.ts';
+export { entryUrl } from './entry-url.ts';
+export { describeEnvironment, type Environment, renderEnvironment } from './environment.ts';
+export { EventLoopMonitor, type EventLoopResult } from './event-loop.ts';
 export {
   grpcMessageOf,
   hasLoadGenerator,
@@ -17,13 +17,13 @@ export {
   loadUnary,
   type UnaryCall,
   type UnaryLoad,
-} from './h2load.js';
-export { Histogram } from './histogram.js';
-export { endIsolated, IsolatedProcess, runIsolated, serveIsolated } from './isolate.js';
-export { openLoop, type Pacer, realPacer } from './open-loop.js';
-export { processIo } from './process-io.js';
-export { createRandomSource, type RandomSource } from './random.js';
-export { randomText } from './random-text.js';
+} from './h2load.ts';
+export { Histogram } from './histogram.ts';
+export { endIsolated, IsolatedProcess, runIsolated, serveIsolated } from './isolate.ts';
+export { openLoop, type Pacer, realPacer } from './open-loop.ts';
+export { processIo } from './process-io.ts';
+export { createRandomSource, type RandomSource } from './random.ts';
+export { randomText } from './random-text.ts';
 export {
   type BenchReport,
   type Interval,
@@ -32,9 +32,9 @@ export {
   rowsOf,
   type Sample,
   type Verdict,
-} from './report.js';
-export { type Contestant, inTurn, median, medianRatio, runInTurns, spread } from './rounds.js';
-export { processorMs, Span } from './span.js';
+} from './report.ts';
+export { type Contestant, inTurn, median, medianRatio, runInTurns, spread } from './rounds.ts';
+export { processorMs, Span } from './span.ts';
 export {
   chosenOf,
   emptyResult,
@@ -43,9 +43,9 @@ export {
   type SuiteResult,
   type Timing,
   timingOf,
-} from './suite.js';
-export { figure, renderTable } from './table.js';
-export { sampleOf, sampleOfRate, sampleOfTimes, type TimedContestant } from './timing.js';
+} from './suite.ts';
+export { figure, renderTable } from './table.ts';
+export { sampleOf, sampleOfRate, sampleOfTimes, type TimedContestant } from './timing.ts';
 export {
   fnv64Decimal,
   fnv64Modulo,
@@ -53,4 +53,4 @@ export {
   ScrambledZipfian,
   Zipfian,
   zipfianConstant,
-} from './zipfian.js';
+} from './zipfian.ts';

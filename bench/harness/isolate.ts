@@ -6,7 +6,7 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { inspect } from 'node:util';
-import { ThemisError } from '../../src/runtime/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
 
 type Outcome =
   | { readonly kind: 'done'; readonly result: unknown }
@@ -21,7 +21,7 @@ interface ToChild {
 }
 
 export interface IsolatedOptions {
-  /** The compiled module that calls `serveIsolated`. */
+  /** The module that calls `serveIsolated`. */
   readonly entry: URL;
   readonly progress?: (line: string) => void;
   /** Added to the environment of this process. */

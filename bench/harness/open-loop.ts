@@ -12,8 +12,8 @@
  * tick of each latency is its own; a spinning generator would take a core from the store.
  */
 import { performance } from 'node:perf_hooks';
-import type { Histogram } from './histogram.js';
-import type { Span } from './span.js';
+import type { Histogram } from './histogram.ts';
+import type { Span } from './span.ts';
 
 /** Time for the generator; tests give one that does not pass by itself. */
 export interface Pacer {

@@ -1,6 +1,6 @@
 /** Random strings that cost nothing to make: slices of one long string of base64. */
 import { createCipheriv } from 'node:crypto';
-import { mix32 } from './random.js';
+import { mix32 } from './random.ts';
 
 /** Longer than the window of a compressor, which therefore finds no slice twice. */
 const poolLength = 2 ** 24;

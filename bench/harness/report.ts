@@ -2,10 +2,10 @@
  * The result of a suite: one shape for tables, JSON and comparison. A row never stands without
  * the durability that its contestant gave.
  */
-import { type Environment, renderEnvironment } from './environment.js';
-import type { EventLoopResult } from './event-loop.js';
-import { median, medianRatio, spread } from './rounds.js';
-import { figure, renderTable } from './table.js';
+import { type Environment, renderEnvironment } from './environment.ts';
+import type { EventLoopResult } from './event-loop.ts';
+import { median, medianRatio, spread } from './rounds.ts';
+import { figure, renderTable } from './table.ts';
 
 /** The result of one run of one contestant. Times in microseconds. */
 export interface Sample {

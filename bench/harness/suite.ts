@@ -1,8 +1,8 @@
 /** The options, the result and the steps that all suites share. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import type { Row, Verdict } from './report.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import type { Row, Verdict } from './report.ts';
 
 /** The window of one measurement, and the seed of its keys and values. */
 export interface Timing {

@@ -1,7 +1,7 @@
 /** Samples of operations that were timed one by one, or in batches where one takes nanoseconds. */
 import { performance } from 'node:perf_hooks';
-import type { Sample } from './report.js';
-import { Span } from './span.js';
+import type { Sample } from './report.ts';
+import { Span } from './span.ts';
 
 export interface TimedContestant {
   readonly name: string;

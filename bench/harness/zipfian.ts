@@ -3,8 +3,8 @@
  * billion-record synthetic databases" (SIGMOD 1994), with constant 0.99, and its scrambled and
  * latest forms. Item 0 is the most popular.
  */
-import { assert } from '../../src/runtime/base/index.js';
-import type { RandomSource } from './random.js';
+import { assert } from '../../src/runtime/base/index.ts';
+import type { RandomSource } from './random.ts';
 
 export const zipfianConstant = 0.99;
 /** YCSB scrambles over this many items, whatever the number of records. */

@@ -12,10 +12,10 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { open } from '../../src/index.js';
-import { limits } from '../../src/runtime/config/index.js';
-import { figure, renderTable } from '../harness/index.js';
-import { keyOf, Shuffle, ValueSource } from './data.js';
+import { open } from '../../src/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
+import { figure, renderTable } from '../harness/index.ts';
+import { keyOf, Shuffle, ValueSource } from './data.ts';
 
 const { values } = parseArgs({
   options: {

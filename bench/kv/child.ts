@@ -1,6 +1,6 @@
 /** The entry of a process that runs one measurement or loads one dataset. */
-import { serveIsolated } from '../harness/index.js';
-import { type KvLoad, type KvRun, loadKv, runKv } from './run.js';
+import { serveIsolated } from '../harness/index.ts';
+import { type KvLoad, type KvRun, loadKv, runKv } from './run.ts';
 
 serveIsolated((request, progress) => {
   const work = request as KvRun | KvLoad;

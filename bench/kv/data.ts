@@ -7,8 +7,8 @@
  *
  * The half that repeats is what db_bench writes (compression ratio 0.5): LevelDB compresses.
  */
-import { assert } from '../../src/runtime/base/index.js';
-import { createRandomSource } from '../harness/index.js';
+import { assert } from '../../src/runtime/base/index.ts';
+import { createRandomSource } from '../harness/index.ts';
 
 export const keyBytes = 16;
 export const valueBytesMin = 8;

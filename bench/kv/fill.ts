@@ -4,9 +4,9 @@
  * it applies, or that stalls when its files are reorganised, shows it here and nowhere else.
  */
 import { performance } from 'node:perf_hooks';
-import { closedLoop, EventLoopMonitor, figure, type Interval } from '../harness/index.js';
-import { keyOf, Shuffle } from './data.js';
-import { Meter, type Workload, type WorkloadContext } from './workload.js';
+import { closedLoop, EventLoopMonitor, figure, type Interval } from '../harness/index.ts';
+import { keyOf, Shuffle } from './data.ts';
+import { Meter, type Workload, type WorkloadContext } from './workload.ts';
 
 /** Operations between two readings of the clock. */
 const lookEvery = 256;

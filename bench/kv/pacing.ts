@@ -9,9 +9,9 @@ import {
   openLoop,
   realPacer,
   Span,
-} from '../harness/index.js';
-import { keyOf, Shuffle } from './data.js';
-import { Meter, type Workload, type WorkloadContext } from './workload.js';
+} from '../harness/index.ts';
+import { keyOf, Shuffle } from './data.ts';
+import { Meter, type Workload, type WorkloadContext } from './workload.ts';
 
 const randomKeys = 100_000_000;
 /** Requests that may be open at once at half rate; reached only when the store stalls. */

@@ -5,12 +5,12 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { codeOf, messageOf, ThemisError } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import type { LoadedPeer, PeerModule } from './peer.js';
-import { archivingName, inlineName, loadThemis, themisName } from './themis.js';
+import { codeOf, messageOf, ThemisError } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import type { LoadedPeer, PeerModule } from './peer.ts';
+import { archivingName, inlineName, loadThemis, themisName } from './themis.ts';
 
-export { themisName } from './themis.js';
+export { themisName } from './themis.ts';
 
 /** Peers that `--peers all` stands for, in the order of the report. */
 export const peerNames = [

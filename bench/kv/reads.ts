@@ -6,9 +6,9 @@ import {
   type RandomSource,
   ScrambledZipfian,
   syncLoop,
-} from '../harness/index.js';
-import { keyOf } from './data.js';
-import { Meter, type Workload } from './workload.js';
+} from '../harness/index.ts';
+import { keyOf } from './data.ts';
+import { Meter, type Workload } from './workload.ts';
 
 /** Keys of one getMany, and records of one seek. */
 export const batchKeys = 100;

@@ -2,15 +2,15 @@
  * One measurement, or one loading of a dataset, as a function of plain data: the same whether it
  * is called here or in a process of its own (child.ts).
  */
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { createRandomSource, type Sample, type Timing } from '../harness/index.js';
-import { keyOf, Shuffle, ValueSource } from './data.js';
-import type { LoadedPeer, PeerEntry, PeerModule } from './peer.js';
-import { loadPeer } from './peers.js';
-import type { Dataset } from './workload.js';
-import { workloadNamed } from './workloads.js';
-import { untilWritesRest } from './write-rest.js';
-import { ycsbKeyOf, ycsbValueBytes } from './ycsb.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { createRandomSource, type Sample, type Timing } from '../harness/index.ts';
+import { keyOf, Shuffle, ValueSource } from './data.ts';
+import type { LoadedPeer, PeerEntry, PeerModule } from './peer.ts';
+import { loadPeer } from './peers.ts';
+import type { Dataset } from './workload.ts';
+import { workloadNamed } from './workloads.ts';
+import { untilWritesRest } from './write-rest.ts';
+import { ycsbKeyOf, ycsbValueBytes } from './ycsb.ts';
 
 export interface KvRun extends Timing {
   readonly kind: 'run';

@@ -18,12 +18,12 @@ import {
   type SuiteOptions,
   type SuiteResult,
   type Timing,
-} from '../harness/index.js';
-import type { LoadedPeer, PeerModule } from './peer.js';
-import { loadPeer, themisName } from './peers.js';
-import { type KvLoad, type KvRun, loadKv, runKv, valueBytesOf } from './run.js';
-import type { Workload } from './workload.js';
-import { workloadsOf } from './workloads.js';
+} from '../harness/index.ts';
+import type { LoadedPeer, PeerModule } from './peer.ts';
+import { loadPeer, themisName } from './peers.ts';
+import { type KvLoad, type KvRun, loadKv, runKv, valueBytesOf } from './run.ts';
+import type { Workload } from './workload.ts';
+import { workloadsOf } from './workloads.ts';
 
 export interface KvSuiteOptions extends SuiteOptions, Timing {
   /** Contestants by name; Themis first where it takes part. */
@@ -174,7 +174,7 @@ class KvSuite {
 
   #isolated(request: KvRun | KvLoad): Promise<unknown> {
     return runIsolated({
-      entry: entryUrl('../kv/child.js'),
+      entry: entryUrl('../kv/child.ts'),
       request,
       progress: this.#options.progress,
       name: `${request.kind === 'run' ? request.workload : 'load'} of ${request.contestant}`,

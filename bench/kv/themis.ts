@@ -1,9 +1,9 @@
 /** Themis as a contestant, through its public API. */
 import { join } from 'node:path';
-import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import { packageVersion } from '../../src/runtime/io/index.js';
-import type { LoadedPeer, Peer } from './peer.js';
+import type { Themis, Transaction, TransactionOptions } from '../../src/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { packageVersion } from '../../src/runtime/io/index.ts';
+import type { LoadedPeer, Peer } from './peer.ts';
 
 export const themisName = 'themis';
 /** The same with an archive in a folder of the same disk. */
@@ -24,7 +24,7 @@ const encodings = {
 
 /** Loads the engine only where it is measured. */
 export async function loadThemis(name: string): Promise<LoadedPeer> {
-  const { open } = await import('../../src/index.js');
+  const { open } = await import('../../src/index.ts');
   return {
     kind: 'loaded',
     module: {

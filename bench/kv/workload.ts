@@ -1,5 +1,5 @@
 /** The interface of workloads, and the measuring that they share. */
-import { ThemisError } from '../../src/runtime/base/index.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
 import {
   Digest,
   type EventLoopResult,
@@ -9,9 +9,9 @@ import {
   type Sample,
   Span,
   type Timing,
-} from '../harness/index.js';
-import { stampedKey, type ValueSource } from './data.js';
-import type { DurabilityMode, Peer } from './peer.js';
+} from '../harness/index.ts';
+import { stampedKey, type ValueSource } from './data.ts';
+import type { DurabilityMode, Peer } from './peer.ts';
 
 /** The store's initial contents: nothing, or `keys` records in the shape of db_bench or YCSB. */
 export type Dataset = 'empty' | 'db_bench' | 'ycsb';

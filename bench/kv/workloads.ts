@@ -1,11 +1,11 @@
 /** The registry of workloads, and the groups that options may name. */
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { fill } from './fill.js';
-import { pacingWorkloads } from './pacing.js';
-import { readWorkloads } from './reads.js';
-import type { Workload } from './workload.js';
-import { transfer, writeWorkloads } from './writes.js';
-import { ycsbWorkloads } from './ycsb.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { fill } from './fill.ts';
+import { pacingWorkloads } from './pacing.ts';
+import { readWorkloads } from './reads.ts';
+import type { Workload } from './workload.ts';
+import { transfer, writeWorkloads } from './writes.ts';
+import { ycsbWorkloads } from './ycsb.ts';
 
 const all: readonly Workload[] = [
   ...writeWorkloads,

@@ -1,7 +1,7 @@
 /** Waits for a store that still compacts its files after loading, as LSM trees do. */
 import { setTimeout } from 'node:timers/promises';
-import { MiB } from '../../src/runtime/base/index.js';
-import { processIo } from '../harness/index.js';
+import { MiB } from '../../src/runtime/base/index.ts';
+import { processIo } from '../harness/index.ts';
 
 const restMs = 1_000;
 /** Themis fills the next file of its log meanwhile, at half of it. */

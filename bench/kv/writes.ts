@@ -1,8 +1,8 @@
 /** db_bench's writing workloads, and transfers. */
-import { assert, must } from '../../src/runtime/base/index.js';
-import { closedLoop } from '../harness/index.js';
-import { keyOf, Shuffle } from './data.js';
-import { Meter, type Workload, type WorkloadContext } from './workload.js';
+import { assert, must } from '../../src/runtime/base/index.ts';
+import { closedLoop } from '../harness/index.ts';
+import { keyOf, Shuffle } from './data.ts';
+import { Meter, type Workload, type WorkloadContext } from './workload.ts';
 
 /** Key numbers of random writes into an empty store come from this many. */
 const randomKeys = 100_000_000;

@@ -16,8 +16,8 @@ import {
   LatestZipfian,
   type RandomSource,
   ScrambledZipfian,
-} from '../harness/index.js';
-import { Meter, type Workload } from './workload.js';
+} from '../harness/index.ts';
+import { Meter, type Workload } from './workload.ts';
 
 export const ycsbValueBytes = 10 * 100;
 const scanRecordsMax = 100;

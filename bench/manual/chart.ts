@@ -1,7 +1,7 @@
 /** The README's chart: a panel for each rate, with Themis and its best peer. */
-import { cached, type Figure, isRate, large, nodes, type Table, writes, ycsb } from './figures.js';
-import { lineOf, type Results, standingOf, valueText } from './results.js';
-import { colors, svgOf, text } from './svg.js';
+import { cached, type Figure, isRate, large, nodes, type Table, writes, ycsb } from './figures.ts';
+import { lineOf, type Results, standingOf, valueText } from './results.ts';
+import { colors, svgOf, text } from './svg.ts';
 
 const [panelsAcross, panelWidth, lineHeight] = [3, 280, 17];
 const panelHeight = 3 * lineHeight + 10;

@@ -1,7 +1,7 @@
 /** The rows of the manual's tables, and the measurement that each one shows. */
-import { KiB, ThemisError } from '../../src/runtime/base/index.js';
-import type { Row } from '../harness/index.js';
-import type { SectionName } from './sections.js';
+import { KiB, ThemisError } from '../../src/runtime/base/index.ts';
+import type { Row } from '../harness/index.ts';
+import type { SectionName } from './sections.ts';
 
 interface Quantity {
   readonly unit: string;

@@ -4,8 +4,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { must } from '../../src/runtime/base/index.js';
-import { chartOf } from './chart.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { chartOf } from './chart.ts';
 import {
   byMerit,
   cached,
@@ -21,10 +21,10 @@ import {
   tables,
   writes,
   ycsb,
-} from './figures.js';
-import { plotOf, rateLines } from './rates.js';
-import { lineOf, type Results, ratioText, standingOf, valueText } from './results.js';
-import { longSections, sectionNames } from './sections.js';
+} from './figures.ts';
+import { plotOf, rateLines } from './rates.ts';
+import { lineOf, type Results, ratioText, standingOf, valueText } from './results.ts';
+import { longSections, sectionNames } from './sections.ts';
 
 export const tablePages = ['docs/BENCHMARKS.md', 'docs/BENCHMARKS-LATENCY.md'];
 const resultsFile = 'docs/benchmarks.json';

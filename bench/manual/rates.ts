@@ -1,8 +1,8 @@
 /** The section `rates` as cells, table and plot. Each product has its own number of rates. */
-import { ThemisError } from '../../src/runtime/base/index.js';
-import type { Row } from '../harness/index.js';
-import type { Cell, Cells } from './figures.js';
-import { colors, svgOf, text } from './svg.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import type { Row } from '../harness/index.ts';
+import type { Cell, Cells } from './figures.ts';
+import { colors, svgOf, text } from './svg.ts';
 
 const products = [
   { name: 'Themis', contestant: 'themis client', color: colors.subject },

@@ -1,5 +1,5 @@
 /** The stored figures of the manual: docs/benchmarks.json. */
-import { type BenchReport, median } from '../harness/index.js';
+import { type BenchReport, median } from '../harness/index.ts';
 import {
   byMerit,
   type Cell,
@@ -8,9 +8,9 @@ import {
   type Figure,
   isRate,
   type Table,
-} from './figures.js';
-import { rateCellsOf } from './rates.js';
-import type { SectionName } from './sections.js';
+} from './figures.ts';
+import { rateCellsOf } from './rates.ts';
+import type { SectionName } from './sections.ts';
 
 export interface SectionResult {
   readonly machine: string;

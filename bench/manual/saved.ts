@@ -1,7 +1,7 @@
 /** Takes a section of the manual from saved reports, so that no long run has to be repeated. */
-import { must, ThemisError } from '../../src/runtime/base/index.js';
-import { type BenchReport, readReport } from '../harness/index.js';
-import { type SectionName, sourceOf } from './sections.js';
+import { must, ThemisError } from '../../src/runtime/base/index.ts';
+import { type BenchReport, readReport } from '../harness/index.ts';
+import { type SectionName, sourceOf } from './sections.ts';
 
 /** The rows of the section's suite and size in these files, with the environment of the first. */
 export function readSaved(section: SectionName, files: readonly string[]): BenchReport {

@@ -2,9 +2,9 @@
  * Suite `manual`: the runs behind the tables of docs/BENCHMARKS.md. A section is a list of plans
  * for other suites, and can be repeated by itself.
  */
-import { messageOf, must } from '../../src/runtime/base/index.js';
-import { chosenOf, emptyResult, type SuiteResult } from '../harness/index.js';
-import type { BenchPlan } from '../options.js';
+import { messageOf, must } from '../../src/runtime/base/index.ts';
+import { chosenOf, emptyResult, type SuiteResult } from '../harness/index.ts';
+import type { BenchPlan } from '../options.ts';
 
 /** Changes to the plan. `windows` is the length of a measurement, in units of `--seconds`. */
 type Step = Partial<BenchPlan> & { readonly windows?: number };

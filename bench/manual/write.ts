@@ -3,15 +3,15 @@
  * tables and the chart after each one. A section that fails keeps its earlier figures. With
  * `--from a.json,b.json` it measures nothing, and takes reports that `themis bench --json` wrote.
  */
-import { messageOf, ThemisError } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import { type BenchReport, median } from '../harness/index.js';
-import { parseBenchArguments, renderReport, runBench } from '../main.js';
-import { planOf } from '../options.js';
-import { filesOf, readResults, writeFiles } from './pages.js';
-import { resultOf } from './results.js';
-import { readSaved } from './saved.js';
-import { chooseSections, roundsOf, type SectionName, sourceOf } from './sections.js';
+import { messageOf, ThemisError } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import { type BenchReport, median } from '../harness/index.ts';
+import { parseBenchArguments, renderReport, runBench } from '../main.ts';
+import { planOf } from '../options.ts';
+import { filesOf, readResults, writeFiles } from './pages.ts';
+import { resultOf } from './results.ts';
+import { readSaved } from './saved.ts';
+import { chooseSections, roundsOf, type SectionName, sourceOf } from './sections.ts';
 
 const words = process.argv.slice(2);
 const fromAt = words.indexOf('--from');

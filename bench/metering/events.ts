@@ -2,8 +2,8 @@
  * The job: store each event once, and add it to four counters, two of them with a limit.
  * Time is the number of an event, so a faster store refuses the same share of them.
  */
-import { must } from '../../src/runtime/base/index.js';
-import { createRandomSource } from '../harness/index.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { createRandomSource } from '../harness/index.ts';
 
 export interface UsageEvent {
   /** The idempotency key. */

@@ -2,8 +2,8 @@
  * Suite `metering`: the job of events.ts in one process, in four that share a folder, and through
  * three nodes. SQLite runs beside each, with and without a batcher. Each run has a new store.
  */
-import { assert, messageOf, must } from '../../src/runtime/base/index.js';
-import { pidsOf, startThemis } from '../cluster/index.js';
+import { assert, messageOf, must } from '../../src/runtime/base/index.ts';
+import { pidsOf, startThemis } from '../cluster/index.ts';
 import {
   chosenOf,
   emptyResult,
@@ -16,9 +16,9 @@ import {
   type SuiteOptions,
   type SuiteResult,
   type Timing,
-} from '../harness/index.js';
-import { largePlan, type UsageTotals } from './events.js';
-import { loadSqlite, type UsageLoad, type UsagePlace, type UsageRequest } from './worker.js';
+} from '../harness/index.ts';
+import { largePlan, type UsageTotals } from './events.ts';
+import { loadSqlite, type UsageLoad, type UsagePlace, type UsageRequest } from './worker.ts';
 
 export interface MeteringSuiteOptions extends SuiteOptions, Timing {
   readonly withPeers: boolean;
@@ -88,7 +88,7 @@ async function measure(
   place: UsagePlace,
   servers: readonly number[] = [],
 ): Promise<Sample> {
-  const entry = entryUrl('../metering/child.js');
+  const entry = entryUrl('../metering/child.ts');
   const all = Array.from({ length: workers }, () => {
     return new IsolatedProcess<UsageRequest>({ entry, name: `metering ${place.kind}` });
   });

@@ -1,6 +1,6 @@
 /** Themis' side of the metering: one `db.commit` for each event, without a batcher. */
-import { type Themis, typed } from '../../src/index.js';
-import { isThemisError, must } from '../../src/runtime/base/index.js';
+import { type Themis, typed } from '../../src/index.ts';
+import { isThemisError, must } from '../../src/runtime/base/index.ts';
 import type {
   ApiKey,
   CounterKind,
@@ -8,7 +8,7 @@ import type {
   UsagePlan,
   UsageStore,
   UsageTotals,
-} from './events.js';
+} from './events.ts';
 
 /** Outlasts any run, so the totals stay whole. */
 const ttlMs = 86_400_000;

@@ -1,13 +1,13 @@
 /** One process of an application that meters, driven by requests of plain data. */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { connect, open } from '../../src/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import { closedLoop, type Sample } from '../harness/index.js';
-import { Meter } from '../kv/index.js';
-import { apiKeys, eventSource, plans, type UsageEvent, type UsageStore } from './events.js';
-import { themisUsage } from './themis-usage.js';
+import { connect, open } from '../../src/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import { closedLoop, type Sample } from '../harness/index.ts';
+import { Meter } from '../kv/index.ts';
+import { apiKeys, eventSource, plans, type UsageEvent, type UsageStore } from './events.ts';
+import { themisUsage } from './themis-usage.ts';
 
 export type UsagePlace =
   | { readonly kind: 'themis'; readonly folder: string; readonly shared: boolean }

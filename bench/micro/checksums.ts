@@ -4,12 +4,12 @@
  */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { assert, KiB, MiB } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
-import { naiveKernel } from '../../src/runtime/kernel/naive.js';
-import { createRandomSource, type Row, rowsOf, runInTurns, sampleOf } from '../harness/index.js';
-import { consume } from './micro-suite.js';
+import { assert, KiB, MiB } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
+import { naiveKernel } from '../../src/runtime/kernel/naive.ts';
+import { createRandomSource, type Row, rowsOf, runInTurns, sampleOf } from '../harness/index.ts';
+import { consume } from './micro-suite.ts';
 
 export interface ChecksumPeer {
   readonly name: string;

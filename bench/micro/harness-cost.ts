@@ -1,7 +1,7 @@
 /** The harness's own cost per request, which inflates the figures of fast rows. */
-import { createRandomSource, Digest, Histogram, ScrambledZipfian } from '../harness/index.js';
-import { keyOf, Shuffle, stampedKey, ValueSource } from '../kv/index.js';
-import { consume, type MicroSuite } from './micro-suite.js';
+import { createRandomSource, Digest, Histogram, ScrambledZipfian } from '../harness/index.ts';
+import { keyOf, Shuffle, stampedKey, ValueSource } from '../kv/index.ts';
+import { consume, type MicroSuite } from './micro-suite.ts';
 
 export const harnessSuite: MicroSuite = {
   name: 'harness',

@@ -1,7 +1,7 @@
 /** Encoding and decoding of the bytes that records, keys and index entries consist of. */
-import { compareBytes, readU64, viewOf, writeU64 } from '../../src/runtime/base/index.js';
-import { keyOf } from '../kv/index.js';
-import { consume, type MicroSuite } from './micro-suite.js';
+import { compareBytes, readU64, viewOf, writeU64 } from '../../src/runtime/base/index.ts';
+import { keyOf } from '../kv/index.ts';
+import { consume, type MicroSuite } from './micro-suite.ts';
 
 export const layoutSuite: MicroSuite = {
   name: 'layout',

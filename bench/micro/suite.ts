@@ -1,9 +1,9 @@
 /** Suite `micro`: runs the registry through benchmark.js. */
 import type Benchmark from 'benchmark';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { type Row, type SuiteResult, sampleOfTimes } from '../harness/index.js';
-import { loadAwsCrt, measureChecksums } from './checksums.js';
-import type { MicroSuite } from './micro-suite.js';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { type Row, type SuiteResult, sampleOfTimes } from '../harness/index.ts';
+import { loadAwsCrt, measureChecksums } from './checksums.ts';
+import type { MicroSuite } from './micro-suite.ts';
 
 export interface MicroSuiteOptions {
   readonly suites: readonly MicroSuite[];

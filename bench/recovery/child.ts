@@ -1,7 +1,7 @@
 /** The entry of a process that fills one folder or restarts on one. */
-import { serveIsolated } from '../harness/index.js';
-import { type ClusterRun, runOnCluster } from './cluster-run.js';
-import { type FillRun, fill, type RestartRun, restart } from './run.js';
+import { serveIsolated } from '../harness/index.ts';
+import { type ClusterRun, runOnCluster } from './cluster-run.ts';
+import { type FillRun, fill, type RestartRun, restart } from './run.ts';
 
 serveIsolated((request, progress) => {
   const cluster = request as ClusterRun;

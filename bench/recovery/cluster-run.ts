@@ -1,14 +1,14 @@
 /** Restarts of a cluster that holds a full directory, or transactions that are half done. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openAnyStore } from '../../src/api/database/open-any-store.js';
-import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
-import { metadataStoreOn } from '../../src/cluster/replica/node-engine.js';
-import { ClusterDirectory, SlotMap, slotOf } from '../../src/protocols/metadata/index.js';
-import { encodeRecord, recordKey } from '../../src/protocols/transaction/common/record.js';
-import { assert, inParallel, must } from '../../src/runtime/base/index.js';
-import { limits, validateOptions } from '../../src/runtime/config/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
+import { openAnyStore } from '../../src/api/database/open-any-store.ts';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.ts';
+import { metadataStoreOn } from '../../src/cluster/replica/node-engine.ts';
+import { ClusterDirectory, SlotMap, slotOf } from '../../src/protocols/metadata/index.ts';
+import { encodeRecord, recordKey } from '../../src/protocols/transaction/common/record.ts';
+import { assert, inParallel, must } from '../../src/runtime/base/index.ts';
+import { limits, validateOptions } from '../../src/runtime/config/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
 
 export interface ClusterRun {
   readonly kind: 'fill' | 'restart';

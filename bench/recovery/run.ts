@@ -3,10 +3,10 @@
  * functions of plain data: the same whether called here or in a process of its own (child.ts).
  */
 import { performance } from 'node:perf_hooks';
-import { openAnyStore } from '../../src/api/database/open-any-store.js';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { validateOptions } from '../../src/runtime/config/index.js';
-import type { PublicStore } from '../../src/store/contract/public-store.js';
+import { openAnyStore } from '../../src/api/database/open-any-store.ts';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { validateOptions } from '../../src/runtime/config/index.ts';
+import type { PublicStore } from '../../src/store/contract/public-store.ts';
 
 export type RecoveryKind = 'log' | 'cluster';
 

@@ -11,7 +11,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { MiB } from '../../src/runtime/base/index.js';
+import { MiB } from '../../src/runtime/base/index.ts';
 import {
   type Contestant,
   chosenOf,
@@ -26,9 +26,9 @@ import {
   type SuiteOptions,
   type SuiteResult,
   sampleOfTimes,
-} from '../harness/index.js';
-import { type ClusterRestart, type ClusterRun, directoryRecords } from './cluster-run.js';
-import type { FillRun, RecoveryKind, Restart, RestartRun } from './run.js';
+} from '../harness/index.ts';
+import { type ClusterRestart, type ClusterRun, directoryRecords } from './cluster-run.ts';
+import type { FillRun, RecoveryKind, Restart, RestartRun } from './run.ts';
 
 export interface RecoverySuiteOptions extends SuiteOptions {
   readonly entries: number;
@@ -138,7 +138,7 @@ function runOne(
   progress: (line: string) => void,
 ): Promise<unknown> {
   return runIsolated({
-    entry: entryUrl('../recovery/child.js'),
+    entry: entryUrl('../recovery/child.ts'),
     request,
     progress,
     name: `recovery ${request.kind} ${request.what}`,

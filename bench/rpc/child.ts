@@ -1,5 +1,5 @@
 /** The entry of a process that serves calls. */
-import { serveIsolated } from '../harness/index.js';
-import { type RpcRun, runRpc } from './run.js';
+import { serveIsolated } from '../harness/index.ts';
+import { type RpcRun, runRpc } from './run.ts';
 
 serveIsolated((request) => runRpc(request as RpcRun));

@@ -9,10 +9,10 @@ import {
   RpcServer,
   type ShardingHandlers,
   shardingService,
-} from '../../src/network/rpc/index.js';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { nodeClock, nodeTimers } from '../../src/runtime/io/index.js';
-import { loadUnary, type Sample, sampleOfTimes } from '../harness/index.js';
+} from '../../src/network/rpc/index.ts';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { nodeClock, nodeTimers } from '../../src/runtime/io/index.ts';
+import { loadUnary, type Sample, sampleOfTimes } from '../harness/index.ts';
 
 export const servers = ['themis', 'grpc-js'] as const;
 

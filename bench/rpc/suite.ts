@@ -13,8 +13,8 @@ import {
   type Sample,
   type SuiteOptions,
   type SuiteResult,
-} from '../harness/index.js';
-import { type RpcRun, servers } from './run.js';
+} from '../harness/index.ts';
+import { type RpcRun, servers } from './run.ts';
 
 export interface RpcSuiteOptions extends SuiteOptions {
   readonly inFlight: readonly number[];
@@ -37,7 +37,7 @@ export async function runRpcSuite(options: RpcSuiteOptions): Promise<SuiteResult
         run: () => {
           options.progress(`rpc: ${kind}, ${inFlight} in flight, ${server}`);
           const request: RpcRun = { kind, server, folder, inFlight, valueBytes, calls };
-          const entry = entryUrl('../rpc/child.js');
+          const entry = entryUrl('../rpc/child.ts');
           return runIsolated<Sample>({ entry, request, name: `rpc ${kind} ${server}` });
         },
       }));

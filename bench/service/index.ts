@@ -2,4 +2,4 @@
  * bench/service: what a service does with its store: queries by indexes, and jobs.
  * May import: harness, and src.
  */
-export { runServiceSuite } from './suite.js';
+export { runServiceSuite } from './suite.ts';

@@ -1,6 +1,6 @@
 /** The calls that the suite `service` measures, and Themis' side of them. */
-import { open, typed } from '../../src/index.js';
-import { openQueue } from '../../src/modules/queue/index.js';
+import { open, typed } from '../../src/index.ts';
+import { openQueue } from '../../src/modules/queue/index.ts';
 
 export interface Order {
   id: number;

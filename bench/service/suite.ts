@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { crc32 } from 'node:zlib';
-import { inParallel, messageOf } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
+import { inParallel, messageOf } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
 import {
   chosenOf,
   Digest,
@@ -18,14 +18,14 @@ import {
   type SuiteResult,
   sampleOf,
   sampleOfTimes,
-} from '../harness/index.js';
+} from '../harness/index.ts';
 import {
   type JobQueue,
   type Order,
   type OrderStore,
   themisOrders,
   themisQueue,
-} from './subjects.js';
+} from './subjects.ts';
 
 export interface ServiceSuiteOptions extends SuiteOptions {
   readonly durationMs: number;

@@ -1,6 +1,6 @@
 /** The entry of a process that runs one step of the suite `size`. */
-import { serveIsolated } from '../harness/index.js';
-import { openAndClose, openAndKeepWriting, openAndRest, type SizeStep, writeAll } from './run.js';
+import { serveIsolated } from '../harness/index.ts';
+import { openAndClose, openAndKeepWriting, openAndRest, type SizeStep, writeAll } from './run.ts';
 
 serveIsolated((request, progress) => {
   const step = request as SizeStep;

@@ -1,6 +1,6 @@
 /** The stores of the suite `size`, each with its default options and JSON values. */
 import fs from 'node:fs';
-import type { JsonRecord } from './records.js';
+import type { JsonRecord } from './records.ts';
 
 /** The copies of the data that each engine keeps. */
 export const engineReplicas = {
@@ -44,7 +44,7 @@ export async function importEngine(
       };
     };
   }
-  const { open, connect, startNode } = await import('../../src/index.js');
+  const { open, connect, startNode } = await import('../../src/index.ts');
   if (name !== 'themis-node') {
     const options = name === 'themis' ? json : { ...json, replicas: engineReplicas[name] };
     return (folder) => open<string, JsonRecord>(folder, options);

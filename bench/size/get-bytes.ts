@@ -7,9 +7,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { open } from '../../src/index.js';
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { checkRecord, type JsonRecord, makeRecord, recordBytes } from './records.js';
+import { open } from '../../src/index.ts';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { checkRecord, type JsonRecord, makeRecord, recordBytes } from './records.ts';
 
 const [folder = '', gigabytes] = process.argv.slice(2);
 const records = Math.floor((Number(gigabytes) * 1e9) / recordBytes);

@@ -1,7 +1,7 @@
 /** JSON records of 1,000 bytes. Number and version decide the rest, so every read can be checked. */
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { randomText } from '../harness/index.js';
-import { keyBytes } from '../kv/index.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { randomText } from '../harness/index.ts';
+import { keyBytes } from '../kv/index.ts';
 
 const valueBytes = 1_000;
 /** The data of one record, with its key. */

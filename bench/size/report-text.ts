@@ -1,5 +1,5 @@
 /** The report of the suite `size` for people: a column for each engine and phase. */
-import { type BenchReport, figure, type Row, renderReport, renderTable } from '../harness/index.js';
+import { type BenchReport, figure, type Row, renderReport, renderTable } from '../harness/index.ts';
 
 const figures: Readonly<Record<string, (row: Row) => number | null | undefined>> = {
   'records/s': ({ result }) => result.perSecond,

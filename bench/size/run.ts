@@ -1,10 +1,10 @@
 /** The steps of the suite `size`. Each runs in a new process (child.ts). */
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
-import { diskBytes, processIo, type Sample, Span, sampleOfTimes } from '../harness/index.js';
-import { Shuffle, stringKey } from '../kv/index.js';
-import { type EngineName, importEngine, type RecordPut } from './engines.js';
-import { checkRecord, makeRecord, type RecordSet, recordBytes } from './records.js';
+import { diskBytes, processIo, type Sample, Span, sampleOfTimes } from '../harness/index.ts';
+import { Shuffle, stringKey } from '../kv/index.ts';
+import { type EngineName, importEngine, type RecordPut } from './engines.ts';
+import { checkRecord, makeRecord, type RecordSet, recordBytes } from './records.ts';
 
 export interface SizedStore extends RecordSet {
   readonly engine: EngineName;

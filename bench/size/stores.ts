@@ -1,11 +1,11 @@
 /** The folders of large stores: their names, their room on the disk, and their processes. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { GiB, ThemisError } from '../../src/runtime/base/index.js';
-import { diskBytes, entryUrl, figure, IsolatedProcess, withDiskPeak } from '../harness/index.js';
-import { type EngineName, engineReplicas } from './engines.js';
-import { type RecordSet, recordBytes } from './records.js';
-import type { SizedStore, SizeStep, Written } from './run.js';
+import { GiB, ThemisError } from '../../src/runtime/base/index.ts';
+import { diskBytes, entryUrl, figure, IsolatedProcess, withDiskPeak } from '../harness/index.ts';
+import { type EngineName, engineReplicas } from './engines.ts';
+import { type RecordSet, recordBytes } from './records.ts';
+import type { SizedStore, SizeStep, Written } from './run.ts';
 
 export interface StoreOptions extends RecordSet {
   /** An existing folder; the caller removes it. */
@@ -69,7 +69,7 @@ export function removeStore(store: SizedStore): void {
 }
 
 export function startProcess(store: SizedStore, progress: (line: string) => void) {
-  const entry = entryUrl('../size/child.js');
+  const entry = entryUrl('../size/child.ts');
   return new IsolatedProcess<SizeStep>({ entry, progress, name: `size of ${store.engine}` });
 }
 

@@ -1,8 +1,8 @@
 /** Suite `size`: the cost of gigabytes to load, to keep on disk and to open. */
 import { createRequire } from 'node:module';
 import path from 'node:path';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { packageFolder, packageVersion } from '../../src/runtime/io/index.js';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { packageFolder, packageVersion } from '../../src/runtime/io/index.ts';
 import {
   diskBytes,
   emptyResult,
@@ -10,11 +10,11 @@ import {
   rowsOf,
   type SuiteResult,
   sampleOfRate,
-} from '../harness/index.js';
-import { type EngineName, engineReplicas } from './engines.js';
-import { freshVersion, recordBytes } from './records.js';
-import { phaseLine } from './report-text.js';
-import type { Acknowledged, Opened, SizedStore } from './run.js';
+} from '../harness/index.ts';
+import { type EngineName, engineReplicas } from './engines.ts';
+import { freshVersion, recordBytes } from './records.ts';
+import { phaseLine } from './report-text.ts';
+import type { Acknowledged, Opened, SizedStore } from './run.ts';
 import {
   checkRoom,
   isLoaded,
@@ -24,7 +24,7 @@ import {
   type StoreOptions,
   startProcess,
   writeStore,
-} from './stores.js';
+} from './stores.ts';
 
 export interface SizeSuiteOptions extends StoreOptions {
   readonly engines: readonly string[];

@@ -1,5 +1,5 @@
 /** The figures of a soak's intervals, and the verdicts on them. */
-import { figure, median, type Verdict } from '../harness/index.js';
+import { figure, median, type Verdict } from '../harness/index.ts';
 
 export interface SoakInterval {
   /** The end of the interval. */

@@ -2,13 +2,13 @@
 import fs from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
-import { open } from '../../src/index.js';
-import { assert, MiB, ThemisError } from '../../src/runtime/base/index.js';
-import { diskBytes, Histogram, openLoop, realPacer, Span } from '../harness/index.js';
-import { freshVersion, type JsonRecord, type SizedStore } from '../size/index.js';
-import { intervalLine, type SoakInterval } from './intervals.js';
-import { type SoakDatabase, Traffic } from './traffic.js';
-import { WatchCheck } from './watch-check.js';
+import { open } from '../../src/index.ts';
+import { assert, MiB, ThemisError } from '../../src/runtime/base/index.ts';
+import { diskBytes, Histogram, openLoop, realPacer, Span } from '../harness/index.ts';
+import { freshVersion, type JsonRecord, type SizedStore } from '../size/index.ts';
+import { intervalLine, type SoakInterval } from './intervals.ts';
+import { type SoakDatabase, Traffic } from './traffic.ts';
+import { WatchCheck } from './watch-check.ts';
 
 export interface SoakRun {
   readonly store: SizedStore;

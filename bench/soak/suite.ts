@@ -9,7 +9,7 @@ import {
   type SuiteResult,
   sampleOfTimes,
   withDiskPeak,
-} from '../harness/index.js';
+} from '../harness/index.ts';
 import {
   checkRoom,
   isLoaded,
@@ -17,9 +17,9 @@ import {
   locateStore,
   recordBytes,
   type StoreOptions,
-} from '../size/index.js';
-import { judgeIntervals, thirds } from './intervals.js';
-import type { Soaked, SoakRun } from './run.js';
+} from '../size/index.ts';
+import { judgeIntervals, thirds } from './intervals.ts';
+import type { Soaked, SoakRun } from './run.ts';
 
 export interface SoakSuiteOptions extends StoreOptions {
   readonly soakMs: number;
@@ -37,7 +37,7 @@ export async function runSoakSuite(options: SoakSuiteOptions): Promise<SuiteResu
   }
   progress(`soak: runs on ${store.folder}, and appends to ${logFile}`);
   const request: SoakRun = { store, durationMs, perSecond, logFile };
-  const entry = entryUrl('../soak/child.js');
+  const entry = entryUrl('../soak/child.ts');
   const running = runIsolated<Soaked>({ entry, request, progress, name: 'soak' });
   const { result, peakBytes } = await withDiskPeak(store.folder, running);
   const { intervals, puts, abandoned, otherCores } = result;

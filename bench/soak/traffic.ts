@@ -1,9 +1,9 @@
 /** The puts and gets of a soak, and the checks of their results. */
-import type { Themis } from '../../src/index.js';
-import { assert } from '../../src/runtime/base/index.js';
-import { createRandomSource } from '../harness/index.js';
-import { Shuffle, stringKey } from '../kv/index.js';
-import { checkRecord, type JsonRecord, makeRecord, type SizedStore } from '../size/index.js';
+import type { Themis } from '../../src/index.ts';
+import { assert } from '../../src/runtime/base/index.ts';
+import { createRandomSource } from '../harness/index.ts';
+import { Shuffle, stringKey } from '../kv/index.ts';
+import { checkRecord, type JsonRecord, makeRecord, type SizedStore } from '../size/index.ts';
 
 export type SoakDatabase = Themis<string, JsonRecord>;
 

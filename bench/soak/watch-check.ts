@@ -1,8 +1,8 @@
 /** Checks that a watch delivers every put of a soak once and in order, and measures its lag. */
 import { performance } from 'node:perf_hooks';
-import { assert, ThemisError } from '../../src/runtime/base/index.js';
-import type { JsonRecord } from '../size/index.js';
-import { isExpiringKey, type TrafficOptions } from './traffic.js';
+import { assert, ThemisError } from '../../src/runtime/base/index.ts';
+import type { JsonRecord } from '../size/index.ts';
+import { isExpiringKey, type TrafficOptions } from './traffic.ts';
 
 export interface WatchedChange {
   readonly type: string;

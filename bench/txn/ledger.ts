@@ -1,10 +1,10 @@
 /** Stores of numbers that every contestant keeps durably, changed by transactions. */
 
-import { connect } from '../../src/api/client/index.js';
-import { open } from '../../src/api/database/index.js';
-import type { ProtocolName } from '../../src/protocols/transaction/index.js';
-import { ThemisError } from '../../src/runtime/base/index.js';
-import { loadPeer, type Peer, themisPeerOf } from '../kv/index.js';
+import { connect } from '../../src/api/client/index.ts';
+import { open } from '../../src/api/database/index.ts';
+import type { ProtocolName } from '../../src/protocols/transaction/index.ts';
+import { ThemisError } from '../../src/runtime/base/index.ts';
+import { loadPeer, type Peer, themisPeerOf } from '../kv/index.ts';
 
 /** Where the records are. */
 export type LedgerPlace =

@@ -1,9 +1,9 @@
 /** One measurement as a function of plain data. */
-import { assert, must } from '../../src/runtime/base/index.js';
-import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.js';
-import { keyOf, Meter, type Peer } from '../kv/index.js';
-import { type LedgerPlace, openLedger } from './ledger.js';
-import { type TxnWorkload, txnWorkloadNamed } from './workloads.js';
+import { assert, must } from '../../src/runtime/base/index.ts';
+import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.ts';
+import { keyOf, Meter, type Peer } from '../kv/index.ts';
+import { type LedgerPlace, openLedger } from './ledger.ts';
+import { type TxnWorkload, txnWorkloadNamed } from './workloads.ts';
 
 export interface TxnRun extends Timing {
   readonly workload: string;

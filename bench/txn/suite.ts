@@ -9,8 +9,8 @@ import {
   commitProtocols,
   defaultProtocol,
   type ProtocolName,
-} from '../../src/protocols/transaction/index.js';
-import { pidsOf, startThemis, type ThemisMembers } from '../cluster/index.js';
+} from '../../src/protocols/transaction/index.ts';
+import { pidsOf, startThemis, type ThemisMembers } from '../cluster/index.ts';
 import {
   type Contestant,
   chosenOf,
@@ -23,11 +23,11 @@ import {
   type SuiteOptions,
   type SuiteResult,
   type Timing,
-} from '../harness/index.js';
-import { loadPeer } from '../kv/index.js';
-import type { LedgerPlace } from './ledger.js';
-import type { TxnRun } from './run.js';
-import { txnWorkloadNamed, txnWorkloadNames } from './workloads.js';
+} from '../harness/index.ts';
+import { loadPeer } from '../kv/index.ts';
+import type { LedgerPlace } from './ledger.ts';
+import type { TxnRun } from './run.ts';
+import { txnWorkloadNamed, txnWorkloadNames } from './workloads.ts';
 
 export interface TxnSuiteOptions extends SuiteOptions, Timing {
   /** Stores of others; those that are not installed are notes. */
@@ -139,7 +139,7 @@ async function isolated(
   { inFlight, ...run }: Pick<TxnRun, 'workload' | 'place'> & { readonly inFlight: number },
 ): Promise<Sample> {
   const request: TxnRun = { ...run, writers: inFlight, warmupMs, durationMs, seed };
-  const entry = entryUrl('../txn/child.js');
+  const entry = entryUrl('../txn/child.ts');
   try {
     return (await runIsolated({ entry, request, name: `txn ${run.workload}` })) as Sample;
   } finally {

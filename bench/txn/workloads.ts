@@ -1,6 +1,6 @@
 /** The reads and writes of each workload's transactions. Every record begins with a number. */
-import { must } from '../../src/runtime/base/index.js';
-import { type RandomSource, ScrambledZipfian } from '../harness/index.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { type RandomSource, ScrambledZipfian } from '../harness/index.ts';
 
 export interface TxnWorkload {
   readonly name: string;

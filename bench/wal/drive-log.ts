@@ -4,9 +4,9 @@
  * time stamp for all records that are appended together.
  */
 import { performance } from 'node:perf_hooks';
-import { assert } from '../../src/runtime/base/index.js';
-import { Histogram, type Sample, Span } from '../harness/index.js';
-import type { LogUnderTest } from './contestant.js';
+import { assert } from '../../src/runtime/base/index.ts';
+import { Histogram, type Sample, Span } from '../harness/index.ts';
+import type { LogUnderTest } from './contestant.ts';
 
 export interface DriveOptions {
   readonly inFlight: number;

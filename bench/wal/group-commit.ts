@@ -3,10 +3,10 @@ import { execFile, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf, ThemisError } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import type { Sample } from '../harness/index.js';
-import type { LogSync } from './contestant.js';
+import { messageOf, ThemisError } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import type { Sample } from '../harness/index.ts';
+import type { LogSync } from './contestant.ts';
 
 export type GroupCommitMode = 'handoff' | 'ideal';
 

@@ -12,11 +12,11 @@ import {
   type SuiteOptions,
   type SuiteResult,
   type Timing,
-} from '../harness/index.js';
-import type { LogSync } from './contestant.js';
-import { driveLog } from './drive-log.js';
-import { compileGroupCommit, runGroupCommit } from './group-commit.js';
-import { themisLog } from './themis-log.js';
+} from '../harness/index.ts';
+import type { LogSync } from './contestant.ts';
+import { driveLog } from './drive-log.ts';
+import { compileGroupCommit, runGroupCommit } from './group-commit.ts';
+import { themisLog } from './themis-log.ts';
 
 export interface WalSuiteOptions extends SuiteOptions, Timing {
   readonly inFlight: readonly number[];

@@ -1,22 +1,22 @@
 /** The thread of themis-log.ts: an empty log, opened and served as the engine's log thread does. */
 import type { MessagePort } from 'node:worker_threads';
-import { limits } from '../../src/runtime/config/index.js';
-import { alignedBytes, nodeClock, nodeFileSystem } from '../../src/runtime/io/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
+import { limits } from '../../src/runtime/config/index.ts';
+import { alignedBytes, nodeClock, nodeFileSystem } from '../../src/runtime/io/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
 import {
   createThreadPort,
   failure,
   type Outcome,
   outcomeOf,
-} from '../../src/runtime/pool/index.js';
+} from '../../src/runtime/pool/index.ts';
 import {
   LogLoop,
   LogThread,
   LogWriter,
   recoverLog,
   serveLogs,
-} from '../../src/storage/wal/index.js';
-import type { LogSync } from './contestant.js';
+} from '../../src/storage/wal/index.ts';
+import type { LogSync } from './contestant.ts';
 
 export interface ThemisLogArgument {
   readonly folder: string;

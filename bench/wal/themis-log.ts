@@ -3,21 +3,21 @@
  * segments, without consensus and state. The ring is released, and the log at times truncated, as
  * soon as a record is durable rather than applied.
  */
-import { BackgroundScheduler } from '../../src/runtime/background/index.js';
-import { MiB, ThemisError } from '../../src/runtime/base/index.js';
-import { limits } from '../../src/runtime/config/index.js';
-import { keepProcessAlive, nodeClock, nodeTimers } from '../../src/runtime/io/index.js';
-import { ResidentThread } from '../../src/runtime/pool/resident-thread.js';
+import { BackgroundScheduler } from '../../src/runtime/background/index.ts';
+import { MiB, ThemisError } from '../../src/runtime/base/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
+import { keepProcessAlive, nodeClock, nodeTimers } from '../../src/runtime/io/index.ts';
+import { ResidentThread } from '../../src/runtime/pool/resident-thread.ts';
 import {
   createPreparationPool,
   Log,
   LogThreadDriver,
   logControlWords,
   type PreparationPool,
-} from '../../src/storage/wal/index.js';
-import { entryUrl } from '../harness/index.js';
-import type { LogContestant, LogSync, LogUnderTest } from './contestant.js';
-import type { ThemisLogArgument } from './themis-log-thread.js';
+} from '../../src/storage/wal/index.ts';
+import { entryUrl } from '../harness/index.ts';
+import type { LogContestant, LogSync, LogUnderTest } from './contestant.ts';
+import type { ThemisLogArgument } from './themis-log-thread.ts';
 
 /** Bytes of payload after which the log is truncated, so that its segments are used again. */
 const truncateBytes = 256 * MiB;
@@ -32,7 +32,7 @@ export const themisLog: LogContestant = {
 async function openThemisLog(folder: string, sync: LogSync): Promise<LogUnderTest> {
   const memory = new Uint8Array(new SharedArrayBuffer(limits.ringBytes));
   const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
-  const url = entryUrl('../wal/themis-log-thread.js');
+  const url = entryUrl('../wal/themis-log-thread.ts');
   const thread = new ResidentThread({ name: 'log', url });
   const runtime = { clock: nodeClock(), timers: nodeTimers(), keepAlive: keepProcessAlive };
   const preparation = createPreparationPool(new BackgroundScheduler(runtime));

@@ -78,7 +78,7 @@ export class CheckedBuild {
       NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, 'other-addon.cjs'))}`,
       ...this.#sanitizerEnv(),
     };
-    return run(process.execPath, [join('dist', source.replace(/\.ts$/, '.js'))], env);
+    return run(process.execPath, [source], env);
   }
 
   #sanitizerEnv() {

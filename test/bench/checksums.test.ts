@@ -1,10 +1,10 @@
 /** The CRC32C benchmark runs all tiers, compares results, and names a peer that is missing. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ChecksumPeer, measureChecksums } from '../../bench/micro/index.js';
-import { isThemisError } from '../../src/runtime/base/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
-import { naiveKernel } from '../../src/runtime/kernel/naive.js';
+import { type ChecksumPeer, measureChecksums } from '../../bench/micro/index.ts';
+import { isThemisError } from '../../src/runtime/base/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
+import { naiveKernel } from '../../src/runtime/kernel/naive.ts';
 
 const quick = { durationMs: 1, rounds: 1 };
 

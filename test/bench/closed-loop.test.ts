@@ -1,7 +1,7 @@
 /** Closed loop: how many are in flight, what is counted, how it ends. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { closedLoop, Histogram, Span, syncLoop } from '../../bench/harness/index.js';
+import { closedLoop, Histogram, Span, syncLoop } from '../../bench/harness/index.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keyOf, Shuffle, stampedKey, ValueSource } from '../../bench/kv/index.js';
-import * as fc from '../fixtures/properties.js';
+import { keyOf, Shuffle, stampedKey, ValueSource } from '../../bench/kv/index.ts';
+import * as fc from '../fixtures/properties.ts';
 
 test('keys have 16 digits and sort like their numbers', async () => {
   const number = fc.integer({ min: 0, max: 10 ** 15 });

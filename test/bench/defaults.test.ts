@@ -2,10 +2,10 @@
 import fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createCodec } from '../../bench/defaults/index.js';
-import { runBench } from '../../bench/main.js';
-import { codeOfFailure } from '../fixtures/failures.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { createCodec } from '../../bench/defaults/index.ts';
+import { runBench } from '../../bench/main.ts';
+import { codeOfFailure } from '../fixtures/failures.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const dir = temporaryFolder();
 const tiny = { suite: 'defaults', dir, quick: true, seconds: 0.02, keys: 300 } as const;

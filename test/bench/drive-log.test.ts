@@ -1,7 +1,7 @@
 /** The driver of logs: how many are in flight, what is counted, how faults surface. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { driveLog, type LogUnderTest } from '../../bench/wal/index.js';
+import { driveLog, type LogUnderTest } from '../../bench/wal/index.ts';
 
 /** A log in memory that syncs what it has once a turn of the event loop. */
 class MemoryLog implements LogUnderTest {

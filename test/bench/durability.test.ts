@@ -1,8 +1,8 @@
 /** The report says which contestants are durable on the platform of the run. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { judgeSyncs, type Row } from '../../bench/harness/index.js';
-import { peerNames } from '../../bench/kv/index.js';
+import { judgeSyncs, type Row } from '../../bench/harness/index.ts';
+import { peerNames } from '../../bench/kv/index.ts';
 
 const rowsFor = (names: readonly string[]): Row[] =>
   names.map((contestant) => ({ contestant, durability: 'sync' }) as Row);

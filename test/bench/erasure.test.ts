@@ -9,10 +9,10 @@ import {
   parseFigure,
   runErasureSuite,
   wasmPeers,
-} from '../../bench/erasure/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import { hasCode } from '../fixtures/failures.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+} from '../../bench/erasure/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import { hasCode } from '../fixtures/failures.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const folder = temporaryFolder();
 

@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { EventLoopMonitor } from '../../bench/harness/index.js';
+import { EventLoopMonitor } from '../../bench/harness/index.ts';
 
 const heldMs = 40;
 

@@ -9,10 +9,10 @@ import {
   type GroupCommitRun,
   parseGroupCommit,
   runGroupCommit,
-} from '../../bench/wal/index.js';
-import { hasCode } from '../fixtures/failures.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { testIf } from '../runner/skip.js';
+} from '../../bench/wal/index.ts';
+import { hasCode } from '../fixtures/failures.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { testIf } from '../runner/skip.ts';
 
 const folder = temporaryFolder();
 const compiled = compileGroupCommit(folder);

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Histogram } from '../../bench/harness/index.js';
-import * as fc from '../fixtures/properties.js';
+import { Histogram } from '../../bench/harness/index.ts';
+import * as fc from '../fixtures/properties.ts';
 
 const percents = [0, 1, 25, 50, 90, 99, 99.9, 100] as const;
 

@@ -3,11 +3,11 @@
 import fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Row } from '../../bench/harness/index.js';
-import { type KvSuiteOptions, runKvSuite, workloadNames } from '../../bench/kv/index.js';
-import { codeOfFailure } from '../fixtures/failures.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { memoryPeers } from './memory-peer.js';
+import type { Row } from '../../bench/harness/index.ts';
+import { type KvSuiteOptions, runKvSuite, workloadNames } from '../../bench/kv/index.ts';
+import { codeOfFailure } from '../fixtures/failures.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { memoryPeers } from './memory-peer.ts';
 
 const folder = temporaryFolder();
 

@@ -1,10 +1,10 @@
 /** `npm run test:nightly -- bench`: the benchmark suites that take long even with tiny inputs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { runErasureSuite } from '../../bench/erasure/index.js';
-import { renderReport, runBench } from '../../bench/main.js';
-import { directoryRecords } from '../../bench/recovery/cluster-run.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { runErasureSuite } from '../../bench/erasure/index.ts';
+import { renderReport, runBench } from '../../bench/main.ts';
+import { directoryRecords } from '../../bench/recovery/cluster-run.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const dir = temporaryFolder();
 const tiny = { dir, quick: true, rounds: 1, seconds: 0.03, peers: ['none'] };

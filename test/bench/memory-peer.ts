@@ -1,5 +1,5 @@
 /** A key-value store in memory as a contestant, with faults on request. */
-import type { LoadedPeer, Peer, PeerEntry } from '../../bench/kv/index.js';
+import type { LoadedPeer, Peer, PeerEntry } from '../../bench/kv/index.ts';
 
 export type MemoryFault = 'none' | 'loses every tenth put' | 'returns other values';
 

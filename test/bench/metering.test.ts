@@ -2,11 +2,11 @@
 // real-time: workers and nodes are processes
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { runBench } from '../../bench/main.js';
-import { apiKeys, eventSource, plans } from '../../bench/metering/events.js';
-import { themisUsage } from '../../bench/metering/themis-usage.js';
-import { openMemory } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { runBench } from '../../bench/main.ts';
+import { apiKeys, eventSource, plans } from '../../bench/metering/events.ts';
+import { themisUsage } from '../../bench/metering/themis-usage.ts';
+import { openMemory } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 test('most events are accepted, and each kind of refusal occurs', async () => {
   const store = await themisUsage(await openMemory());

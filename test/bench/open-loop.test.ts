@@ -1,7 +1,7 @@
 /** Open loop: latencies count from the intended start, whatever the store does. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Histogram, openLoop, type Pacer, Span } from '../../bench/harness/index.js';
+import { Histogram, openLoop, type Pacer, Span } from '../../bench/harness/index.ts';
 
 /** Time that passes only in pauses. Timers fire at the tick at or after their time. */
 class FakePacer implements Pacer {

@@ -1,9 +1,9 @@
 /** Options: what the command line means, and what it is told when it means nothing. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseBenchArguments, runBench } from '../../bench/main.js';
-import { planOf } from '../../bench/options.js';
-import { codeOfFailure, hasCode } from '../fixtures/failures.js';
+import { parseBenchArguments, runBench } from '../../bench/main.ts';
+import { planOf } from '../../bench/options.ts';
+import { codeOfFailure, hasCode } from '../fixtures/failures.ts';
 
 test('every option is read', () => {
   const { options, json } = parseBenchArguments([

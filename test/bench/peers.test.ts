@@ -3,10 +3,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadPeer, peerNames } from '../../bench/kv/index.js';
-import { isThemisError } from '../../src/runtime/base/index.js';
-import { packageFolder } from '../../src/runtime/io/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { loadPeer, peerNames } from '../../bench/kv/index.ts';
+import { isThemisError } from '../../src/runtime/base/index.ts';
+import { packageFolder } from '../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const folder = temporaryFolder();
 

@@ -15,9 +15,9 @@ import {
   renderTable,
   rowsOf,
   type Sample,
-} from '../../bench/harness/index.js';
-import { isThemisError } from '../../src/runtime/base/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+} from '../../bench/harness/index.ts';
+import { isThemisError } from '../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 function sampleOf(perSecond: number, p50Us = 10): Sample {
   return {

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inTurn, median, medianRatio, runInTurns, spread } from '../../bench/harness/index.js';
-import * as fc from '../fixtures/properties.js';
+import { inTurn, median, medianRatio, runInTurns, spread } from '../../bench/harness/index.ts';
+import * as fc from '../fixtures/properties.ts';
 
 test('each round starts with another contestant, and everybody runs once a round', async () => {
   const order: string[] = [];

@@ -4,11 +4,11 @@ import path from 'node:path';
 import { deflateRawSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { diskBytes } from '../../bench/harness/index.js';
-import { renderReport, runBench } from '../../bench/main.js';
-import { checkRecord, makeRecord } from '../../bench/size/index.js';
-import { codeOfFailure, hasCode } from '../fixtures/failures.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { diskBytes } from '../../bench/harness/index.ts';
+import { renderReport, runBench } from '../../bench/main.ts';
+import { checkRecord, makeRecord } from '../../bench/size/index.ts';
+import { codeOfFailure, hasCode } from '../fixtures/failures.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const set = { records: 100, isSequential: false, isIncompressible: false };
 const tiny = { suite: 'size', gigabytes: 0.0002 } as const;

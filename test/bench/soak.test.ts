@@ -3,11 +3,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { runBench } from '../../bench/main.js';
-import { judgeIntervals, type SoakInterval, WatchCheck } from '../../bench/soak/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import { hasCode } from '../fixtures/failures.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { runBench } from '../../bench/main.ts';
+import { judgeIntervals, type SoakInterval, WatchCheck } from '../../bench/soak/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { hasCode } from '../fixtures/failures.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 test('a watch that skips or repeats a put, or deletes a record, fails the run', () => {
   const put = (version: number) => {

@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { renderReport, runBench } from '../../bench/main.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { renderReport, runBench } from '../../bench/main.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const dir = temporaryFolder();
 const tiny = { dir, quick: true, rounds: 1, seconds: 0.03, peers: ['none'] };

@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { runTxnSuite } from '../../bench/txn/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { runTxnSuite } from '../../bench/txn/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 test('transactions run in processes of their own', async () => {
   const folder = temporaryFolder();

@@ -9,8 +9,8 @@ import {
   judgePool,
   judgeSync,
   judgeWakeUp,
-} from '../../bench/check/index.js';
-import type { Verdict } from '../../bench/harness/index.js';
+} from '../../bench/check/index.ts';
+import type { Verdict } from '../../bench/harness/index.ts';
 
 const GiB = 2 ** 30;
 

@@ -9,7 +9,7 @@ import {
   ScrambledZipfian,
   Zipfian,
   zipfianConstant,
-} from '../../bench/harness/index.js';
+} from '../../bench/harness/index.ts';
 
 const draws = 200_000;
 

@@ -1,7 +1,7 @@
 /** The contract of BackgroundFiles, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
-import type { BackgroundFiles } from '../../src/runtime/io/index.js';
-import type { Register } from './register.js';
+import type { BackgroundFiles } from '../../src/runtime/io/index.ts';
+import type { Register } from './register.ts';
 
 export function backgroundFilesContract(
   test: Register,

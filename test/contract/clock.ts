@@ -1,8 +1,8 @@
 /** The contract of Clock, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import type { Clock } from '../../src/runtime/io/index.js';
-import type { Register } from './register.js';
+import type { Clock } from '../../src/runtime/io/index.ts';
+import type { Register } from './register.ts';
 
 export interface ClockHarness {
   readonly clock: Clock;

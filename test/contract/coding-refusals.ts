@@ -1,10 +1,10 @@
 /** Inputs that every coding kernel refuses, with the same codes; a part of the coding contract. */
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../src/runtime/base/index.js';
-import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
-import { hasCode } from '../fixtures/failures.js';
-import { guard, maskOf, opening } from './coding-sample.js';
-import type { Register } from './register.js';
+import { isThemisError } from '../../src/runtime/base/index.ts';
+import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.ts';
+import { hasCode } from '../fixtures/failures.ts';
+import { guard, maskOf, opening } from './coding-sample.ts';
+import type { Register } from './register.ts';
 
 /** The defect, and offset, stride, length in a slab of 1 KiB that would have 4+2 shards. */
 const refusedStripes: readonly (readonly [string, readonly unknown[]])[] = [

@@ -1,8 +1,8 @@
 /** Stripes for the coding contract: data without a pattern, and the parity that the oracle gives. */
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
-import { naiveCoding } from '../../src/runtime/kernel/naive-coding.js';
-import type { Register } from './register.js';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.ts';
+import { naiveCoding } from '../../src/runtime/kernel/naive-coding.ts';
+import type { Register } from './register.ts';
 
 export const guard = 0xa5;
 

@@ -4,12 +4,12 @@
  */
 import { createHash } from 'node:crypto';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
-import { naiveKernel } from '../../src/runtime/kernel/naive.js';
-import { naiveCoding } from '../../src/runtime/kernel/naive-coding.js';
-import { fillVector, reedSolomonVectors } from '../fixtures/reed-solomon-vectors.js';
-import { testRefusals } from './coding-refusals.js';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.ts';
+import { naiveKernel } from '../../src/runtime/kernel/naive.ts';
+import { naiveCoding } from '../../src/runtime/kernel/naive-coding.ts';
+import { fillVector, reedSolomonVectors } from '../fixtures/reed-solomon-vectors.ts';
+import { testRefusals } from './coding-refusals.ts';
 import {
   closing,
   guard,
@@ -18,8 +18,8 @@ import {
   opening,
   type Sample,
   sampleStripe,
-} from './coding-sample.js';
-import type { Register } from './register.js';
+} from './coding-sample.ts';
+import type { Register } from './register.ts';
 
 function same(actual: Uint8Array, expected: Uint8Array, what: string): void {
   if (Buffer.compare(actual, expected) === 0) return;

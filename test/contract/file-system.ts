@@ -1,8 +1,8 @@
 /** The contract of FileSystem, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import { alignedBytes, type FileHandle, type FileSystem } from '../../src/runtime/io/index.js';
-import type { Register } from './register.js';
+import { alignedBytes, type FileHandle, type FileSystem } from '../../src/runtime/io/index.ts';
+import type { Register } from './register.ts';
 
 export interface FileSystemHarness {
   readonly files: FileSystem;

@@ -1,7 +1,7 @@
 /** The contract of FramePort, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
-import type { FramePort } from '../../src/runtime/io/index.js';
-import type { Register } from './register.js';
+import type { FramePort } from '../../src/runtime/io/index.ts';
+import type { Register } from './register.ts';
 
 /** Collects the frames that arrive at one end, and waits for them. */
 class Reader {

@@ -1,11 +1,11 @@
 /** The contract of Kernel, as a suite to be called once per tier. The oracle is naive.ts. */
 
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/runtime/base/index.js';
-import type { Kernel } from '../../src/runtime/kernel/index.js';
-import { naiveKernel } from '../../src/runtime/kernel/naive.js';
-import * as fc from '../fixtures/properties.js';
-import type { Register } from './register.js';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import type { Kernel } from '../../src/runtime/kernel/index.ts';
+import { naiveKernel } from '../../src/runtime/kernel/naive.ts';
+import * as fc from '../fixtures/properties.ts';
+import type { Register } from './register.ts';
 
 const lengthsMax = 600;
 const offsets = 64;

@@ -2,13 +2,13 @@
 
 import { randomBytes } from 'node:crypto';
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../src/runtime/base/index.js';
-import { codeOf, isThemisError } from '../../src/runtime/base/index.js';
-import { limits } from '../../src/runtime/config/index.js';
-import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import type { KeyValueStore, KeyValueStores } from '../../src/storage/state/index.js';
-import type { KeyValueIterator } from '../../src/storage/state/kv/key-value-store.js';
-import type { Register } from './register.js';
+import type { KeyRange } from '../../src/runtime/base/index.ts';
+import { codeOf, isThemisError } from '../../src/runtime/base/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import type { KeyValueStore, KeyValueStores } from '../../src/storage/state/index.ts';
+import type { KeyValueIterator } from '../../src/storage/state/kv/key-value-store.ts';
+import type { Register } from './register.ts';
 
 export interface StoresHarness {
   readonly stores: KeyValueStores;

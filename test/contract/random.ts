@@ -1,8 +1,8 @@
 /** The contract of Random, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import type { Random } from '../../src/runtime/io/index.js';
-import type { Register } from './register.js';
+import type { Random } from '../../src/runtime/io/index.ts';
+import type { Register } from './register.ts';
 
 export function randomContract(test: Register, name: string, create: () => Random): void {
   test(`${name}: u32 and float stay in their ranges and use all of them`, () => {

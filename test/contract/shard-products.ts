@@ -1,10 +1,10 @@
 /** Any matrix over any choice of up to twelve shards, and a slab to apply it to. */
 
 import * as assert from 'uvu/assert';
-import type { ShardProduct } from '../../src/runtime/kernel/coding-kernel.js';
-import { type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
-import { naiveCoding } from '../../src/runtime/kernel/naive-coding.js';
-import * as fc from '../fixtures/properties.js';
+import type { ShardProduct } from '../../src/runtime/kernel/coding-kernel.ts';
+import { type CodingKernel, Slab } from '../../src/runtime/kernel/index.ts';
+import { naiveCoding } from '../../src/runtime/kernel/naive-coding.ts';
+import * as fc from '../fixtures/properties.ts';
 
 interface ProductCase {
   readonly product: ShardProduct;

@@ -1,8 +1,8 @@
 /** The contract of Timers, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
-import type { Clock, Timers } from '../../src/runtime/io/index.js';
-import type { Register } from './register.js';
+import type { Clock, Timers } from '../../src/runtime/io/index.ts';
+import type { Register } from './register.ts';
 
 export interface TimersHarness {
   readonly timers: Timers;

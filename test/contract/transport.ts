@@ -1,7 +1,7 @@
 /** The contract of transports, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
-import type { Transport } from '../../src/runtime/io/index.js';
-import type { Register } from './register.js';
+import type { Transport } from '../../src/runtime/io/index.ts';
+import type { Register } from './register.ts';
 
 export interface TransportHarness {
   connect(node: number): Transport;

@@ -1,6 +1,6 @@
 /** The sweeps at full size, by name. */
-import { modelSweeps } from '../model/sweeps.js';
-import { sweepClusterLives } from './cluster-sweeps.js';
+import { modelSweeps } from '../model/sweeps.ts';
+import { sweepClusterLives } from './cluster-sweeps.ts';
 import {
   sweepBitFlips,
   sweepDamagedSnapshots,
@@ -8,21 +8,21 @@ import {
   sweepLostState,
   sweepMissingFiles,
   sweepStateDamage,
-} from './damage-sweeps.js';
-import { sweepDeviceCrashes, sweepDeviceFaults, sweepDeviceFlips } from './device-sweeps.js';
-import { sweepDrives } from './drive-cuts.js';
-import { sweepEmptiedDisks } from './emptied-disk.js';
+} from './damage-sweeps.ts';
+import { sweepDeviceCrashes, sweepDeviceFaults, sweepDeviceFlips } from './device-sweeps.ts';
+import { sweepDrives } from './drive-cuts.ts';
+import { sweepEmptiedDisks } from './emptied-disk.ts';
 import {
   type SweepResult,
   sweepFaults,
   sweepPowerCuts,
   sweepWindowsPowerCuts,
-} from './engine-sweeps.js';
-import { sweepFaultPairs } from './fault-pairs.js';
-import { sweepFullDisks } from './full-disk.js';
-import { onDevices } from './memory-machine.js';
-import { sweepRepairCrashes } from './repair-sweeps.js';
-import * as wal from './wal-sweeps.js';
+} from './engine-sweeps.ts';
+import { sweepFaultPairs } from './fault-pairs.ts';
+import { sweepFullDisks } from './full-disk.ts';
+import { onDevices } from './memory-machine.ts';
+import { sweepRepairCrashes } from './repair-sweeps.ts';
+import * as wal from './wal-sweeps.ts';
 
 interface Size {
   readonly seed: number;

@@ -1,7 +1,7 @@
 /** A plain store is opened while old files of its log are away, and they return. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { messageOf, must } from '../../src/runtime/base/index.js';
+import { messageOf, must } from '../../src/runtime/base/index.ts';
 import {
   bytesOf,
   contentsOf,
@@ -9,7 +9,7 @@ import {
   newMachine,
   openOn,
   statePath,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 const segments = ({ files }: Machine) => files.paths().filter((path) => path.endsWith('.wal'));
 

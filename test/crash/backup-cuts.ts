@@ -5,14 +5,14 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { MiB } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { Disks, type FileSystemKind } from '../drives/disk.js';
-import { cutPower, type DiskJob, runOnImage } from '../drives/disk-process.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { type SweepResult, Tally } from './engine-sweeps.js';
+import { MiB } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { Disks, type FileSystemKind } from '../drives/disk.ts';
+import { cutPower, type DiskJob, runOnImage } from '../drives/disk-process.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { type SweepResult, Tally } from './engine-sweeps.ts';
 
-const program = fileURLToPath(new URL('../fixtures/backup-child.js', import.meta.url));
+const program = fileURLToPath(new URL('../fixtures/backup-child.ts', import.meta.url));
 
 export interface BackupJob {
   /** Where the disk is mounted. */

@@ -5,13 +5,13 @@
 // long: an open for each cut
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type KeyRange, KiB } from '../../src/runtime/base/index.js';
-import { type FileSystem, keepProcessAlive, seededRandom } from '../../src/runtime/io/index.js';
-import { clearKeys, pagesOf, userRange } from '../../src/storage/state/index.js';
-import type { PublicStore } from '../../src/store/contract/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
-import { steeredClock, virtualTimers } from '../fixtures/virtual-runtime.js';
-import { clusterOptions, openWithMovingStates } from '../worlds/embedded.js';
+import { type KeyRange, KiB } from '../../src/runtime/base/index.ts';
+import { type FileSystem, keepProcessAlive, seededRandom } from '../../src/runtime/io/index.ts';
+import { clearKeys, pagesOf, userRange } from '../../src/storage/state/index.ts';
+import type { PublicStore } from '../../src/store/contract/index.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.ts';
+import { steeredClock, virtualTimers } from '../fixtures/virtual-runtime.ts';
+import { clusterOptions, openWithMovingStates } from '../worlds/embedded.ts';
 import {
   bytesOf,
   type Machine,
@@ -20,7 +20,7 @@ import {
   openOn,
   powerCut,
   textOf,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 const seed = Number(process.env['THEMIS_TEST_SEED'] ?? 1);
 test.after(keepProcessAlive());

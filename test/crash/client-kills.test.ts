@@ -8,13 +8,13 @@
 
 import { join } from 'node:path';
 import { test } from 'uvu';
-import type { ThemisOptions } from '../../src/index.js';
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { mergedOperationsOf } from '../../src/tools/checker/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { testSeed as seed } from '../fixtures/test-seed.js';
-import { mustBeLinearizable } from '../tools/checker/verdicts.js';
+import type { ThemisOptions } from '../../src/index.ts';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { mergedOperationsOf } from '../../src/tools/checker/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { testSeed as seed } from '../fixtures/test-seed.ts';
+import { mustBeLinearizable } from '../tools/checker/verdicts.ts';
 import {
   assertTelling,
   type KeyValueHistory,
@@ -23,7 +23,7 @@ import {
   planKill,
   readAll,
   runClients,
-} from './client-runs.js';
+} from './client-runs.ts';
 
 const clientCount = 7;
 

@@ -6,26 +6,26 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
-import { open, type ThemisOptions } from '../../src/index.js';
-import type { RandomStream } from '../../src/runtime/io/index.js';
+import { open, type ThemisOptions } from '../../src/index.ts';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
 import {
   checkLinearizability,
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../src/tools/checker/index.js';
+} from '../../src/tools/checker/index.ts';
 import type {
   History,
   RecordedOperation,
-} from '../../src/tools/checker/linearizability/history.js';
-import type { ClientJob } from '../fixtures/client-child.js';
-import { historyFromLines, keyValueCodec } from '../tools/checker/linearizability/history-file.js';
+} from '../../src/tools/checker/linearizability/history.ts';
+import type { ClientJob } from '../fixtures/client-child.ts';
+import { historyFromLines, keyValueCodec } from '../tools/checker/linearizability/history-file.ts';
 
 export type KeyValueHistory = History<KeyValueInput, KeyValueOutput>;
 export type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 export const clientKeys = ['a', 'b', 'c', 'd'];
-const program = fileURLToPath(new URL('../fixtures/client-child.js', import.meta.url));
+const program = fileURLToPath(new URL('../fixtures/client-child.ts', import.meta.url));
 /** A child that says nothing of interest for this long hangs. */
 const waitMsMax = 60_000;
 

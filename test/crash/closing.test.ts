@@ -7,18 +7,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../src/index.js';
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { limits, validateOptions } from '../../src/runtime/config/index.js';
-import { nodeTimers, seededRandom, unlessRefused } from '../../src/runtime/io/index.js';
-import type { Backend } from '../../src/store/core/backend/backend.js';
-import { createNodeBackend } from '../../src/store/core/backend/backend-node.js';
-import { openStoreOn } from '../../src/store/core/plain/open-store.js';
-import { FaultyFileSystem } from '../doubles/index.js';
-import { testAddon } from '../fixtures/addon.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { until } from '../promises/trial.js';
-import { keyAt, load, readers, valueAt } from './large-state.js';
+import { open } from '../../src/index.ts';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { limits, validateOptions } from '../../src/runtime/config/index.ts';
+import { nodeTimers, seededRandom, unlessRefused } from '../../src/runtime/io/index.ts';
+import type { Backend } from '../../src/store/core/backend/backend.ts';
+import { createNodeBackend } from '../../src/store/core/backend/backend-node.ts';
+import { openStoreOn } from '../../src/store/core/plain/open-store.ts';
+import { FaultyFileSystem } from '../doubles/index.ts';
+import { testAddon } from '../fixtures/addon.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { until } from '../promises/trial.ts';
+import { keyAt, load, readers, valueAt } from './large-state.ts';
 import {
   bytesOf,
   contentsOf,
@@ -28,8 +28,8 @@ import {
   openOn,
   powerCut,
   statePath,
-} from './memory-machine.js';
-import { withSmallDisk } from './small-disk.js';
+} from './memory-machine.ts';
+import { withSmallDisk } from './small-disk.ts';
 
 const records = 3_000;
 const newFolder = () => join(temporaryFolder(), 'store');
@@ -143,7 +143,7 @@ test('a power cut after any change of a close loses nothing, even without the st
 });
 
 test('a kill at any change of the log or the snapshots in a close loses nothing', async () => {
-  const program = fileURLToPath(new URL('../fixtures/closing-child.js', import.meta.url));
+  const program = fileURLToPath(new URL('../fixtures/closing-child.ts', import.meta.url));
   for (const changes of [1, 4, 7, 10, 14]) {
     const folder = newFolder();
     const child = spawn(process.execPath, [program, folder, `${records}`], {

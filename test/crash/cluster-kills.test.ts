@@ -6,12 +6,12 @@
 // real-time: it kills and stops real processes
 
 import { test } from 'uvu';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { testSeed as seed } from '../fixtures/test-seed.js';
-import { mustBeLinearizable } from '../tools/checker/verdicts.js';
-import { assertTelling } from './client-runs.js';
-import { type Life, runCluster } from './cluster-lives.js';
-import { clusterOptions as options } from './cluster-sweeps.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { testSeed as seed } from '../fixtures/test-seed.ts';
+import { mustBeLinearizable } from '../tools/checker/verdicts.ts';
+import { assertTelling } from './client-runs.ts';
+import { type Life, runCluster } from './cluster-lives.ts';
+import { clusterOptions as options } from './cluster-sweeps.ts';
 
 const scenarios: readonly { readonly name: string; readonly lives: readonly Life[] }[] = [
   {

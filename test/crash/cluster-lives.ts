@@ -9,10 +9,10 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import type { ThemisOptions } from '../../src/index.js';
-import { codeOf, messageOf } from '../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { mergedOperationsOf } from '../../src/tools/checker/index.js';
+import type { ThemisOptions } from '../../src/index.ts';
+import { codeOf, messageOf } from '../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import { mergedOperationsOf } from '../../src/tools/checker/index.ts';
 import {
   clientKeys,
   type KeyValueHistory,
@@ -20,8 +20,8 @@ import {
   type KillPlan,
   readAll,
   runClients,
-} from './client-runs.js';
-import { type DamageName, damageNames, damageShare, damages, hasSameLog } from './folder-damage.js';
+} from './client-runs.ts';
+import { type DamageName, damageNames, damageShare, damages, hasSameLog } from './folder-damage.ts';
 
 /** The fault that hits the folders before a process opens them. */
 export type Misfortune = 'nothing' | DamageName | 'every node' | 'two nodes';

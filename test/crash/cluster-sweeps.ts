@@ -1,12 +1,12 @@
 /** Lives of clusters in real processes, many and at random; see cluster-lives.ts. */
 import { rmSync } from 'node:fs';
-import { MiB, messageOf } from '../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { mustBeLinearizable } from '../tools/checker/verdicts.js';
-import { type Life, type Misfortune, runCluster } from './cluster-lives.js';
-import { type SweepResult, type SweepSize, Tally } from './engine-sweeps.js';
-import { damageNames } from './folder-damage.js';
+import { MiB, messageOf } from '../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { mustBeLinearizable } from '../tools/checker/verdicts.ts';
+import { type Life, type Misfortune, runCluster } from './cluster-lives.ts';
+import { type SweepResult, type SweepSize, Tally } from './engine-sweeps.ts';
+import { damageNames } from './folder-damage.ts';
 
 export const clusterOptions = {
   replicas: 3,

@@ -5,10 +5,10 @@
 // long: each case backs up, copies and opens a store
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { assert as check, isThemisError } from '../../src/runtime/base/index.js';
-import { userRange } from '../../src/storage/state/index.js';
-import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
-import type { MemoryFileSystem } from '../doubles/index.js';
+import { assert as check, isThemisError } from '../../src/runtime/base/index.ts';
+import { userRange } from '../../src/storage/state/index.ts';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.ts';
+import type { MemoryFileSystem } from '../doubles/index.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -23,9 +23,9 @@ import {
   statePath,
   textOf,
   wholeOf,
-} from './memory-machine.js';
-import type { Contents } from './store-model.js';
-import { StoreWorkload } from './store-workload.js';
+} from './memory-machine.ts';
+import type { Contents } from './store-model.ts';
+import { StoreWorkload } from './store-workload.ts';
 
 interface Lives {
   readonly backup: Machine;

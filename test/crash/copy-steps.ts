@@ -1,7 +1,7 @@
 /** Cuts the power of an ext4 at each step of a first backup and of its restore. Part of `disks`. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { cutBackups } from './backup-cuts.js';
+import { cutBackups } from './backup-cuts.ts';
 
 /** A backup has about 25 steps; the other cuts fall into the copies after it. */
 const cuts = 60;

@@ -4,15 +4,15 @@
  * was, with what of it was synced, and without it. The outcome is everything that was acknowledged,
  * or a typed error.
  */
-import { assert, must, ThemisError } from '../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
+import { assert, must, ThemisError } from '../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
 import {
   closedStore,
   explained,
   type SweepResult,
   type SweepSize,
   Tally,
-} from './engine-sweeps.js';
+} from './engine-sweeps.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -23,9 +23,9 @@ import {
   newMachine,
   openOn,
   statePath,
-} from './memory-machine.js';
-import { assertPromised, type Contents } from './store-model.js';
-import { StoreWorkload } from './store-workload.js';
+} from './memory-machine.ts';
+import { assertPromised, type Contents } from './store-model.ts';
+import { StoreWorkload } from './store-workload.ts';
 
 /** Conditions of the state that damage to the files meets. */
 export const stateConditions = ['state kept', 'state gone'] as const;

@@ -3,10 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testAddon } from '../fixtures/addon.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { testAddon } from '../fixtures/addon.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
-const entry = new URL('../../bundle/index.js', import.meta.url).href;
+const entry = new URL('../../dist/bundle/index.js', import.meta.url).href;
 const before = `await db.put('before', '1');`;
 /** Enough for the log to begin new segments several times, and less than a memtable. */
 const programAfter = (first: string, last = '') => `

@@ -1,7 +1,7 @@
 /** The sweeps over devices at the size of a test; `npm run sweep` runs them longer. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sweepDeviceCrashes, sweepDeviceFaults, sweepDeviceFlips } from './device-sweeps.js';
+import { sweepDeviceCrashes, sweepDeviceFaults, sweepDeviceFlips } from './device-sweeps.ts';
 
 test('a power cut at a call loses no fragment that was acknowledged', async () => {
   const sum = { states: 0, copies: 0, replaced: 0 };

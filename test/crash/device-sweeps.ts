@@ -3,15 +3,15 @@
  * sector of every file. Each is a function with a size, throws at the first violation with what is
  * needed to repeat it, and returns how much it tried.
  */
-import { assert } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import type { SystemErrorCode } from '../../src/runtime/io/system-error.js';
+import { assert } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import type { SystemErrorCode } from '../../src/runtime/io/system-error.ts';
 import {
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   type MemoryFileSystem,
-} from '../doubles/index.js';
+} from '../doubles/index.ts';
 import {
   append,
   disk,
@@ -19,10 +19,10 @@ import {
   openSet,
   readBack,
   replaceEmptied,
-} from '../storage/device/device-fixture.js';
-import { DeviceWorkload, type PromisedFragment, workloadVolumeBytes } from './device-workload.js';
-import { explained } from './engine-sweeps.js';
-import type { SweepResult } from './wal-sweeps.js';
+} from '../storage/device/device-fixture.ts';
+import { DeviceWorkload, type PromisedFragment, workloadVolumeBytes } from './device-workload.ts';
+import { explained } from './engine-sweeps.ts';
+import type { SweepResult } from './wal-sweeps.ts';
 
 export interface DeviceSweepOptions {
   readonly seed: number;

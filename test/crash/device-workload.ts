@@ -3,11 +3,11 @@
  * that follow from them, a device that is emptied and replaced. It records the acknowledged
  * fragments.
  */
-import { must } from '../../src/runtime/base/index.js';
-import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import type { DeviceGeneration, FragmentName } from '../../src/storage/device/index.js';
-import type { MemoryFileSystem } from '../doubles/index.js';
-import { append, type Opened, openSet } from '../storage/device/device-fixture.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import type { DeviceGeneration, FragmentName } from '../../src/storage/device/index.ts';
+import type { MemoryFileSystem } from '../doubles/index.ts';
+import { append, type Opened, openSet } from '../storage/device/device-fixture.ts';
 
 /** Small, so that volumes fill and are recycled. */
 export const workloadVolumeBytes = 96 * 1024;

@@ -2,9 +2,9 @@
 // long: it cuts the power of real file systems
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FileSystemKind, missingFor } from '../drives/disk.js';
-import { cutBackups } from './backup-cuts.js';
-import { cutDrives, type WritersName } from './drive-cuts.js';
+import { type FileSystemKind, missingFor } from '../drives/disk.ts';
+import { cutBackups } from './backup-cuts.ts';
+import { cutDrives, type WritersName } from './drive-cuts.ts';
 
 const cases: readonly (readonly [FileSystemKind, WritersName, cuts: number])[] = [
   ['ext4', 'logs', 2],

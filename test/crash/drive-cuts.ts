@@ -6,22 +6,22 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { KiB, MiB, messageOf } from '../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { Disks, type FileSystemKind, fileSystemKinds, missingFor } from '../drives/disk.js';
-import { cutPower, type DiskJob, runOnImage } from '../drives/disk-process.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { cutBackups } from './backup-cuts.js';
-import { type SweepResult, Tally } from './engine-sweeps.js';
+import { KiB, MiB, messageOf } from '../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import { Disks, type FileSystemKind, fileSystemKinds, missingFor } from '../drives/disk.ts';
+import { cutPower, type DiskJob, runOnImage } from '../drives/disk-process.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { cutBackups } from './backup-cuts.ts';
+import { type SweepResult, Tally } from './engine-sweeps.ts';
 import {
   isWhole,
   type LedgerFound,
   type LedgerJob,
   readLines,
   type WorkerLedger,
-} from './ledger.js';
+} from './ledger.ts';
 
-const program = fileURLToPath(new URL('../fixtures/ledger-child.js', import.meta.url));
+const program = fileURLToPath(new URL('../fixtures/ledger-child.ts', import.meta.url));
 
 type Writers = Pick<
   LedgerJob,

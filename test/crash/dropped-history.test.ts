@@ -1,9 +1,9 @@
 /** Dropping the history gives the log's space back, and loses nothing wherever the power is cut. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { FaultyFileSystem } from '../doubles/index.js';
+import { KiB } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { FaultyFileSystem } from '../doubles/index.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -14,7 +14,7 @@ import {
   openOn,
   powerCut,
   statePath,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 const log = `${location}/log`;
 const contents = new Map([['busy', `39${'.'.repeat(4 * KiB)}`]]);

@@ -4,11 +4,11 @@
  */
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { open, type Themis } from '../../src/index.js';
-import { assert, codeOf, messageOf } from '../../src/runtime/base/index.js';
-import { type SweepResult, Tally } from './engine-sweeps.js';
-import { valueAt } from './large-state.js';
-import { type DiskKind, withSmallDisk } from './small-disk.js';
+import { open, type Themis } from '../../src/index.ts';
+import { assert, codeOf, messageOf } from '../../src/runtime/base/index.ts';
+import { type SweepResult, Tally } from './engine-sweeps.ts';
+import { valueAt } from './large-state.ts';
+import { type DiskKind, withSmallDisk } from './small-disk.ts';
 
 const together = 16;
 /** Values that are kept while disk space is freed behind the calls. */

@@ -6,10 +6,10 @@
 // long: a table of damages, each with several opens
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, must, ThemisError } from '../../src/runtime/base/index.js';
-import { floorOf, userRange, versionFloorKey } from '../../src/storage/state/index.js';
-import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
-import { ManualClock } from '../doubles/index.js';
+import { isThemisError, must, ThemisError } from '../../src/runtime/base/index.ts';
+import { floorOf, userRange, versionFloorKey } from '../../src/storage/state/index.ts';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.ts';
+import { ManualClock } from '../doubles/index.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -22,7 +22,7 @@ import {
   openOn,
   powerCut,
   statePath,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 interface Life {
   readonly machine: Machine;

@@ -8,7 +8,7 @@ import {
   sweepLostState,
   sweepMissingFiles,
   sweepStateDamage,
-} from './damage-sweeps.js';
+} from './damage-sweeps.ts';
 
 const size = { seed: 1, operations: 60 };
 

@@ -1,9 +1,9 @@
 /** Failing calls and full disks under the whole store; `npm run sweep` fails every call. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sweepFaults } from './engine-sweeps.js';
-import { sweepFullDisks } from './full-disk.js';
-import { onDevices } from './memory-machine.js';
+import { sweepFaults } from './engine-sweeps.ts';
+import { sweepFullDisks } from './full-disk.ts';
+import { onDevices } from './memory-machine.ts';
 
 const size = { seed: 1, operations: 25 };
 

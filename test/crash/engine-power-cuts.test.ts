@@ -1,8 +1,8 @@
 /** Power cuts at the calls of a workload on the whole store; `npm run sweep` tries every one. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sweepPowerCuts, sweepWindowsPowerCuts } from './engine-sweeps.js';
-import { onDevices } from './memory-machine.js';
+import { sweepPowerCuts, sweepWindowsPowerCuts } from './engine-sweeps.ts';
+import { onDevices } from './memory-machine.ts';
 
 test('a power cut at a call loses nothing acknowledged and tears no batch', async () => {
   // An even step would cut only before calls, and never between a write and its acknowledgement.

@@ -6,16 +6,16 @@
  *
  * What must hold each time is in store-model.ts; the only other outcome is a typed error.
  */
-import { assert, messageOf } from '../../src/runtime/base/index.js';
-import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
-import type { SystemErrorCode } from '../../src/runtime/io/system-error.js';
+import { assert, messageOf } from '../../src/runtime/base/index.ts';
+import { type FileSystem, seededRandom } from '../../src/runtime/io/index.ts';
+import type { SystemErrorCode } from '../../src/runtime/io/system-error.ts';
 import {
   type CrashChoice,
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   WindowsFileSystem,
-} from '../doubles/index.js';
+} from '../doubles/index.ts';
 import {
   bytesOf,
   contentsOf,
@@ -26,9 +26,9 @@ import {
   openOn,
   powerCut,
   type SmallOptions,
-} from './memory-machine.js';
-import { assertPromised, type Contents, type Promised, sameContents } from './store-model.js';
-import { StoreWorkload } from './store-workload.js';
+} from './memory-machine.ts';
+import { assertPromised, type Contents, type Promised, sameContents } from './store-model.ts';
+import { StoreWorkload } from './store-workload.ts';
 
 export interface SweepResult {
   /** States that were opened. */

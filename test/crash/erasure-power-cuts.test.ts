@@ -4,13 +4,13 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../src/runtime/base/index.js';
-import { type FileSystem, keepProcessAlive, seededRandom } from '../../src/runtime/io/index.js';
-import type { PublicStore } from '../../src/store/contract/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
-import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.js';
-import { steeredClock, virtualTimers } from '../fixtures/virtual-runtime.js';
-import { clusterOptions, openWithMovingStates } from '../worlds/embedded.js';
+import { KiB } from '../../src/runtime/base/index.ts';
+import { type FileSystem, keepProcessAlive, seededRandom } from '../../src/runtime/io/index.ts';
+import type { PublicStore } from '../../src/store/contract/index.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.ts';
+import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.ts';
+import { steeredClock, virtualTimers } from '../fixtures/virtual-runtime.ts';
+import { clusterOptions, openWithMovingStates } from '../worlds/embedded.ts';
 import {
   bytesOf,
   type Machine,
@@ -18,7 +18,7 @@ import {
   onDevices,
   openOn,
   powerCut,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 const seed = Number(process.env['THEMIS_TEST_SEED'] ?? 1);
 test.after(keepProcessAlive());

@@ -1,8 +1,8 @@
 /** A sample of the sweep `fault-pairs`: one case for each outcome. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
-import { type Fault, runCases } from './fault-pairs.js';
+import { loadLevelCalls } from '../../src/runtime/kernel/index.ts';
+import { type Fault, runCases } from './fault-pairs.ts';
 
 const sample: [Fault[], RegExp][] = [
   [['lower damaged', 'log damaged'], /whole/],

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../src/index.js';
-import { codeOf, MiB } from '../../src/runtime/base/index.js';
+import { open, type Themis } from '../../src/index.ts';
+import { codeOf, MiB } from '../../src/runtime/base/index.ts';
 
 const name = 'a store reads, answers every write, closes and opens without a free byte';
 const filling = Buffer.alloc(MiB);

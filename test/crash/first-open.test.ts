@@ -3,8 +3,8 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { open } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 type Rest = (folder: string) => void;
 

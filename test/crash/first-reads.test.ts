@@ -1,8 +1,8 @@
 /** The first open after something went wrong, and the plain one after that. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { floorOf, versionFloorKey } from '../../src/storage/state/index.js';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { floorOf, versionFloorKey } from '../../src/storage/state/index.ts';
 import {
   bytesOf,
   copyOf,
@@ -12,7 +12,7 @@ import {
   openOn,
   powerCut,
   textOf,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 /** Puts the log of an earlier copy in the place of the present one. */
 function putBackLog(machine: Machine, earlier: Machine): void {

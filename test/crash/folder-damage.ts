@@ -14,13 +14,13 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { readRecord } from '../../src/protocols/consensus/index.js';
-import { MiB } from '../../src/runtime/base/index.js';
-import { nodeFileSystem, type RandomStream } from '../../src/runtime/io/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
-import { batchHeaderBytes } from '../../src/storage/wal/batch.js';
-import { readSuperblock, recoverLog, superblockPath } from '../../src/storage/wal/index.js';
-import { recordHeaderBytes } from '../../src/storage/wal/record.js';
+import { readRecord } from '../../src/protocols/consensus/index.ts';
+import { MiB } from '../../src/runtime/base/index.ts';
+import { nodeFileSystem, type RandomStream } from '../../src/runtime/io/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
+import { batchHeaderBytes } from '../../src/storage/wal/batch.ts';
+import { readSuperblock, recoverLog, superblockPath } from '../../src/storage/wal/index.ts';
+import { recordHeaderBytes } from '../../src/storage/wal/record.ts';
 
 export interface Damage {
   /** The folder of the node. */

@@ -11,8 +11,8 @@
  *   value    n, length, then bytes that depend on worker, slot, n and length; or nothing at all
  *            where the number says that the value is empty
  */
-import { must } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
 
 export const workers = 24;
 export const slots = 6;

@@ -8,13 +8,13 @@ import { appendFileSync, readdirSync, rmSync, statfsSync, writeFileSync } from '
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, type RunningNode, type Themis } from '../../src/index.js';
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { folderBytes } from '../../src/runtime/io/index.js';
-import { freeAddresses } from '../api/server/free-ports.js';
-import { del, numbered, outcome, protocols, put, refused, until } from '../promises/trial.js';
-import { NodeWorld } from '../worlds/nodes.js';
-import { withSmallDisk } from './small-disk.js';
+import { connect, open, type RunningNode, type Themis } from '../../src/index.ts';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { folderBytes } from '../../src/runtime/io/index.ts';
+import { freeAddresses } from '../api/server/free-ports.ts';
+import { del, numbered, outcome, protocols, put, refused, until } from '../promises/trial.ts';
+import { NodeWorld } from '../worlds/nodes.ts';
+import { withSmallDisk } from './small-disk.ts';
 
 const name = 'full disks refuse puts, serve reads and deletes, restart, and free what is deleted';
 const full = 'THEMIS_DISK_FULL';

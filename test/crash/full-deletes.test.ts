@@ -5,9 +5,9 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../src/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { withSmallDisk } from './small-disk.js';
+import { open } from '../../src/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { withSmallDisk } from './small-disk.ts';
 
 const name = 'single deletes outlast the reserve, and a snapshot replaces the log that they shed';
 const options = { valueEncoding: 'buffer' } as const;

@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../src/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { until } from '../promises/trial.js';
+import { open, type Themis } from '../../src/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { until } from '../promises/trial.ts';
 
 const name = 'deleting large values makes room on full devices';
 

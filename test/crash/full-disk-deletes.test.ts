@@ -2,8 +2,8 @@
 // long: it fills and empties real disks
 // real-time: btrfs frees the space of deleted files in the background
 import { test } from 'uvu';
-import { fillAndEmpty, type ValueKind } from './emptied-disk.js';
-import { type DiskKind, withSmallDisk } from './small-disk.js';
+import { fillAndEmpty, type ValueKind } from './emptied-disk.ts';
+import { type DiskKind, withSmallDisk } from './small-disk.ts';
 
 const disks: readonly (readonly [DiskKind, number, ValueKind])[] = [
   ['tmpfs', 100, 'small'],

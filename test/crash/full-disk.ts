@@ -2,9 +2,9 @@
  * A disk that fills up under a store: what fits is acknowledged and kept, what does not is refused
  * with THEMIS_DISK_FULL, reads go on, and so does writing once there is space.
  */
-import { assert, codeOf, KiB } from '../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { explained, type SweepResult, type SweepSize, Tally } from './engine-sweeps.js';
+import { assert, codeOf, KiB } from '../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import { explained, type SweepResult, type SweepSize, Tally } from './engine-sweeps.ts';
 import {
   bytesOf,
   contentsOf,
@@ -15,8 +15,8 @@ import {
   openOn,
   powerCut,
   segmentBytes,
-} from './memory-machine.js';
-import { assertPromised, StoreModel } from './store-model.js';
+} from './memory-machine.ts';
+import { assertPromised, StoreModel } from './store-model.ts';
 
 const filler = '/filler';
 const fillerBytes = 1024 * KiB;

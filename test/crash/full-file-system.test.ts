@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../src/index.js';
-import { codeOf, KiB, MiB } from '../../src/runtime/base/index.js';
+import { open, type Themis } from '../../src/index.ts';
+import { codeOf, KiB, MiB } from '../../src/runtime/base/index.ts';
 
 const options = { segmentBytes: MiB } as const;
 const name = 'a full file system refuses writes, serves reads, loses nothing and recovers';

@@ -6,16 +6,16 @@ import { mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../src/index.js';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
-import { openLevelStore } from '../../src/storage/state/kv/key-value-store-leveldb.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { open } from '../../src/index.ts';
+import { loadLevelCalls } from '../../src/runtime/kernel/index.ts';
+import { openLevelStore } from '../../src/storage/state/kv/key-value-store-leveldb.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const layers = 'lowerdir=lower,upperdir=upper,workdir=work,userxattr';
 const sources = new URL('../../src', import.meta.url);
 const program = `
   import { readdirSync } from 'node:fs';
-  import { open } from '${sources}/index.js';
+  import { open } from '${sources}/index.ts';
   const first = readdirSync('mounted/data/snapshots');
   const db = await open('mounted/data');
   for (const key of ['b', 'c', 'd']) {
@@ -59,7 +59,7 @@ for (const [name, damage] of Object.entries(damages)) {
 const readerOfCopies = `
   import { execFileSync } from 'node:child_process';
   import { linkSync, readdirSync, readFileSync } from 'node:fs';
-  import { openLevelStore } from '${sources}/storage/state/kv/key-value-store-leveldb.js';
+  import { openLevelStore } from '${sources}/storage/state/kv/key-value-store-leveldb.ts';
   const store = await openLevelStore('mounted/state');
   const table = readdirSync('lower/state').find((name) => name.endsWith('.ldb'));
   let next = 10_000;

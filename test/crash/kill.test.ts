@@ -8,12 +8,12 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ThemisOptions } from '../../src/index.js';
-import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { testSeed as seed } from '../fixtures/test-seed.js';
-import { FolderModel, workers } from './folder-model.js';
-import { type KillPlan, runWriter, type WriterReport } from './writer-process.js';
+import type { ThemisOptions } from '../../src/index.ts';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { testSeed as seed } from '../fixtures/test-seed.ts';
+import { FolderModel, workers } from './folder-model.ts';
+import { type KillPlan, runWriter, type WriterReport } from './writer-process.ts';
 
 const MiB = 1024 * 1024;
 

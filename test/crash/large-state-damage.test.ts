@@ -9,16 +9,16 @@ import { basename, join, relative } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../src/index.js';
-import { codeOf, GiB, must } from '../../src/runtime/base/index.js';
-import { limits } from '../../src/runtime/config/index.js';
-import { nodeFileSystem } from '../../src/runtime/io/index.js';
-import { openLevelStore, toStoredKey } from '../../src/storage/state/index.js';
-import { findState } from '../../src/store/core/index.js';
-import { hasAddon } from '../fixtures/addon.js';
-import { changeFile, rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { until } from '../promises/trial.js';
+import { open } from '../../src/index.ts';
+import { codeOf, GiB, must } from '../../src/runtime/base/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
+import { nodeFileSystem } from '../../src/runtime/io/index.ts';
+import { openLevelStore, toStoredKey } from '../../src/storage/state/index.ts';
+import { findState } from '../../src/store/core/index.ts';
+import { hasAddon } from '../fixtures/addon.ts';
+import { changeFile, rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { until } from '../promises/trial.ts';
 import {
   audited,
   closeWithLog,
@@ -29,7 +29,7 @@ import {
   readers,
   records,
   valueAt,
-} from './large-state.js';
+} from './large-state.ts';
 
 const sound = hasAddon ? await largeStore() : '';
 const fast = { scrubBytesPerSecond: GiB };

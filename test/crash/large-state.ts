@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { createCipheriv } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { open, type Themis, type ThemisOptions } from '../../src/index.js';
-import { StoreRest } from '../../src/store/core/upkeep/store-rest.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { open, type Themis, type ThemisOptions } from '../../src/index.ts';
+import { StoreRest } from '../../src/store/core/upkeep/store-rest.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const valueBytes = 2_000;
 const batchRecords = 500;

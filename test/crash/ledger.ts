@@ -9,9 +9,9 @@
  *   <worker>/<n>    `ledgerValue(n, bytes)`
  */
 
-import type { ThemisOptions } from '../../src/index.js';
-import { MiB } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
+import type { ThemisOptions } from '../../src/index.ts';
+import { MiB } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
 
 export interface LedgerJob {
   readonly folder: string;

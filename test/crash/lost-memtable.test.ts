@@ -4,12 +4,12 @@ import { appendFileSync, cpSync, existsSync, readdirSync, rmSync, statSync } fro
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../src/index.js';
-import { codeOf, KiB, MiB } from '../../src/runtime/base/index.js';
-import { testAddon } from '../fixtures/addon.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { until } from '../promises/trial.js';
-import { withSmallDisk } from './small-disk.js';
+import { open, type Themis } from '../../src/index.ts';
+import { codeOf, KiB, MiB } from '../../src/runtime/base/index.ts';
+import { testAddon } from '../fixtures/addon.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { until } from '../promises/trial.ts';
+import { withSmallDisk } from './small-disk.ts';
 
 const keys = Array.from({ length: 200 }, (_, n) => `key ${1000 + n}`);
 const entriesOf = (round: string) => keys.map((key) => [key, `${round} ${key}`.padEnd(KiB)]);

@@ -1,11 +1,11 @@
 /** Uses a store in many ways, in turn; prints how many values were stored whole. */
 import { argv } from 'node:process';
-import type * as engine from '../../src/index.js';
-import type { Themis } from '../../src/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
+import type * as engine from '../../src/index.ts';
+import type { Themis } from '../../src/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
 
-// The bundle, as users load it: the modules of dist/src take more memory.
-const bundle = '../../bundle/index.js';
+// The bundle, as users load it: the modules of src take more memory.
+const bundle = '../../dist/bundle/index.js';
 const { open }: typeof engine = await import(bundle);
 
 const folder = argv[2] as string;

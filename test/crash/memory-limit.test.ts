@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../src/runtime/base/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { MiB } from '../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
-const child = fileURLToPath(new URL('./memory-child.js', import.meta.url));
+const child = fileURLToPath(new URL('./memory-child.ts', import.meta.url));
 const root = '/sys/fs/cgroup';
 
 /** A cgroup of version 1 or 2 with this limit, or null where none can be made. */

@@ -2,25 +2,25 @@
  * A machine in memory that a store runs on, and that loses power: files, the state's stores, and a
  * store opened over them with small sizes.
  */
-import { assert, bufferOf, isThemisError, KiB } from '../../src/runtime/base/index.js';
-import { type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.js';
-import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
-import { BlobReference, type StoredValue, userRange } from '../../src/storage/state/index.js';
+import { assert, bufferOf, isThemisError, KiB } from '../../src/runtime/base/index.ts';
+import { type ValidatedOptions, validateOptions } from '../../src/runtime/config/index.ts';
+import { type FileSystem, seededRandom } from '../../src/runtime/io/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
+import { BlobReference, type StoredValue, userRange } from '../../src/storage/state/index.ts';
 import {
   createMemoryBackend,
   type MemoryBackend,
-} from '../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../src/store/core/plain/open-store.js';
-import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
+} from '../../src/store/core/backend/backend-memory.ts';
+import { openStoreOn } from '../../src/store/core/plain/open-store.ts';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.ts';
 import {
   type CrashChoice,
   ManualClock,
   MemoryFileSystem,
   MemoryStores,
   memoryTimers,
-} from '../doubles/index.js';
-import type { Contents } from './store-model.js';
+} from '../doubles/index.ts';
+import type { Contents } from './store-model.ts';
 
 export const location = '/data';
 export const statePath = `${location}/state`;

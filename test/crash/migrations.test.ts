@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/runtime/base/index.js';
+import { codeOf } from '../../src/runtime/base/index.ts';
 import {
   type FileSystem,
   keepProcessAlive,
@@ -11,24 +11,24 @@ import {
   seededRandom,
   unchangedFiles,
   writeSmallFile,
-} from '../../src/runtime/io/index.js';
+} from '../../src/runtime/io/index.ts';
 import {
   migrateFolder,
   migrateInMemory,
   migrateReplicas,
   needsMigration,
-} from '../../src/store/core/folder/migrations.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
-import { codeOfFailure } from '../fixtures/failures.js';
-import { rejoins } from '../fixtures/state-repairs.js';
+} from '../../src/store/core/folder/migrations.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.ts';
+import { codeOfFailure } from '../fixtures/failures.ts';
+import { rejoins } from '../fixtures/state-repairs.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../worlds/embedded.js';
-import { toFormat1 } from './old-formats.js';
+} from '../worlds/embedded.ts';
+import { toFormat1 } from './old-formats.ts';
 
 test.after(keepProcessAlive());
 

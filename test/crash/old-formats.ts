@@ -1,10 +1,10 @@
 /** Turns the files of a closed store into the formats that migrations.ts starts from. */
-import { nodeFolder } from '../../src/cluster/member/index.js';
-import { readBlock, readNodeFile, writeBlock } from '../../src/cluster/replica/index.js';
-import { must, viewOf, writeU64 } from '../../src/runtime/base/index.js';
-import { portableKernel as kernel, sealBlock } from '../../src/runtime/kernel/index.js';
-import { writeTwin } from '../../src/storage/device/index.js';
-import type { MemoryFileSystem } from '../doubles/index.js';
+import { nodeFolder } from '../../src/cluster/member/index.ts';
+import { readBlock, readNodeFile, writeBlock } from '../../src/cluster/replica/index.ts';
+import { must, viewOf, writeU64 } from '../../src/runtime/base/index.ts';
+import { portableKernel as kernel, sealBlock } from '../../src/runtime/kernel/index.ts';
+import { writeTwin } from '../../src/storage/device/index.ts';
+import type { MemoryFileSystem } from '../doubles/index.ts';
 
 export function toIdentity1(fileSystem: MemoryFileSystem, folder: string): void {
   const block = fileSystem.bytesOf(`${folder}/identity`).slice(0, 4096);

@@ -1,11 +1,11 @@
 /** A plain store whose log has segments that an open does not read: applied ones, and history. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, KiB, must } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { readChanges } from '../../src/store/core/log/log-changes.js';
-import { commandStream } from '../../src/store/core/log/log-terms.js';
-import { kernel } from '../storage/wal/log-fixture.js';
+import { isThemisError, KiB, must } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { readChanges } from '../../src/store/core/log/log-changes.ts';
+import { commandStream } from '../../src/store/core/log/log-terms.ts';
+import { kernel } from '../storage/wal/log-fixture.ts';
 import {
   bytesOf,
   copyOf,
@@ -16,7 +16,7 @@ import {
   openOn,
   segmentBytes,
   statePath,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 const count = 80;
 /** The end of the newest segment's put. */

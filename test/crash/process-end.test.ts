@@ -11,11 +11,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../src/index.js';
-import { codeOf, MiB } from '../../src/runtime/base/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../src/index.ts';
+import { codeOf, MiB } from '../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
-const program = fileURLToPath(new URL('../fixtures/exit-child.js', import.meta.url));
+const program = fileURLToPath(new URL('../fixtures/exit-child.ts', import.meta.url));
 /** A program that has nothing to do and lives longer than this does not end by itself. */
 const waitMsMax = 30_000;
 

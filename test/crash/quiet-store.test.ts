@@ -2,9 +2,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/runtime/base/index.js';
-import { limits } from '../../src/runtime/config/index.js';
-import { FaultyFileSystem } from '../doubles/index.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
+import { FaultyFileSystem } from '../doubles/index.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -17,7 +17,7 @@ import {
   powerCut,
   type SmallOptions,
   statePath,
-} from './memory-machine.js';
+} from './memory-machine.ts';
 
 const { blockBytes, flushCheckMs, flushDelayMsMax, flushIntervalMsMin } = limits;
 const orders = 5;

@@ -5,14 +5,14 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../src/index.js';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
-import { tablesOf, wreckTable } from '../fixtures/table-damage.js';
-import { copyOf, largeStore, readers, records } from './large-state.js';
+import { open } from '../../src/index.ts';
+import { loadLevelCalls } from '../../src/runtime/kernel/index.ts';
+import { tablesOf, wreckTable } from '../fixtures/table-damage.ts';
+import { copyOf, largeStore, readers, records } from './large-state.ts';
 
 const canRun = loadLevelCalls(undefined) !== null && spawnSync('strace', ['-V']).status === 0;
 const sound = canRun ? await largeStore() : '';
-const entry = new URL('../../src/index.js', import.meta.url).href;
+const entry = new URL('../../src/index.ts', import.meta.url).href;
 
 /** Opens the store and takes a snapshot; the links that `filter` selects fail with `fault`. */
 function snapshotWith(folder: string, fault: string, filter: string[] = []): void {

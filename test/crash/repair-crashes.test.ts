@@ -4,9 +4,9 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../src/runtime/base/index.js';
-import type { MemoryFileSystem } from '../doubles/index.js';
-import { sweepRepairCrashes } from './repair-sweeps.js';
+import { KiB } from '../../src/runtime/base/index.ts';
+import type { MemoryFileSystem } from '../doubles/index.ts';
+import { sweepRepairCrashes } from './repair-sweeps.ts';
 import {
   assertReadable,
   type Damage,
@@ -20,7 +20,7 @@ import {
   until,
   type WorldOptions,
   whyNotWhole,
-} from './repair-world.js';
+} from './repair-world.ts';
 
 const six = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `/dev/${name}`);
 const options: WorldOptions = { code: { data: 4, parity: 2 }, paths: six };

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../src/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { hasAddon, testAddon } from '../fixtures/addon.js';
-import { changeFile, tablesOf } from '../fixtures/table-damage.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { copyOf, keyAt, load, readers } from './large-state.js';
+import { open } from '../../src/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { hasAddon, testAddon } from '../fixtures/addon.ts';
+import { changeFile, tablesOf } from '../fixtures/table-damage.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { copyOf, keyAt, load, readers } from './large-state.ts';
 
 const records = 2_000;
 const { iterator: scanAll } = readers;

@@ -3,16 +3,16 @@
  * correctly, and be repaired in the end. Each throws at the first violation, with the parameters to
  * repeat it.
  */
-import { assert, KiB, messageOf } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
+import { assert, KiB, messageOf } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
 import {
   type CrashChoice,
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   type MemoryFileSystem,
-} from '../doubles/index.js';
-import { replaceEmptied } from '../storage/device/device-fixture.js';
+} from '../doubles/index.ts';
+import { replaceEmptied } from '../storage/device/device-fixture.ts';
 import {
   assertReadable,
   damages,
@@ -25,8 +25,8 @@ import {
   until,
   type WorldOptions,
   whyNotWhole,
-} from './repair-world.js';
-import type { SweepResult } from './wal-sweeps.js';
+} from './repair-world.ts';
+import type { SweepResult } from './wal-sweeps.ts';
 
 /** The damage to the devices, which the store must then repair by itself. */
 export type RepairCase = 'replaced' | 'rotten' | 'replaced-while-open' | 'spare';

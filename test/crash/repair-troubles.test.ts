@@ -4,8 +4,8 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB, must, ThemisError } from '../../src/runtime/base/index.js';
-import type { MemoryFileSystem } from '../doubles/index.js';
+import { KiB, MiB, must, ThemisError } from '../../src/runtime/base/index.ts';
+import type { MemoryFileSystem } from '../doubles/index.ts';
 import {
   assertReadable,
   damages,
@@ -19,7 +19,7 @@ import {
   until,
   type WorldOptions,
   whyNotWhole,
-} from './repair-world.js';
+} from './repair-world.ts';
 
 const six = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `/dev/${name}`);
 const options: WorldOptions = { code: { data: 4, parity: 2 }, paths: six };

@@ -2,11 +2,11 @@
  * Large values on devices in memory that are damaged and must heal: what was named, what became of
  * it, and a judge that believes nothing but the bytes on the devices.
  */
-import { assert, KiB, must } from '../../src/runtime/base/index.js';
-import { limits } from '../../src/runtime/config/index.js';
-import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
-import { loadCodingKernel } from '../../src/runtime/kernel/index.js';
-import { MetricsArena } from '../../src/runtime/telemetry/index.js';
+import { assert, KiB, must } from '../../src/runtime/base/index.ts';
+import { limits } from '../../src/runtime/config/index.ts';
+import { type FileSystem, seededRandom } from '../../src/runtime/io/index.ts';
+import { loadCodingKernel } from '../../src/runtime/kernel/index.ts';
+import { MetricsArena } from '../../src/runtime/telemetry/index.ts';
 import {
   BlobStore,
   DeviceRepair,
@@ -18,17 +18,17 @@ import {
   type ShardHealthReport,
   stripeCount,
   TaskContext,
-} from '../../src/storage/blob/index.js';
-import type { Code } from '../../src/storage/blob/redundancy.js';
-import { DeviceSet, FragmentReader } from '../../src/storage/device/index.js';
-import type { BlobEntry } from '../../src/storage/state/index.js';
+} from '../../src/storage/blob/index.ts';
+import type { Code } from '../../src/storage/blob/redundancy.ts';
+import { DeviceSet, FragmentReader } from '../../src/storage/device/index.ts';
+import type { BlobEntry } from '../../src/storage/state/index.ts';
 import {
   backgroundOn,
   ManualClock,
   type MemoryFileSystem,
   memoryTimers,
-} from '../doubles/index.js';
-import { randomValue } from '../storage/blob/blob-fixture.js';
+} from '../doubles/index.ts';
+import { randomValue } from '../storage/blob/blob-fixture.ts';
 import {
   clusterId,
   disk,
@@ -37,7 +37,7 @@ import {
   kernel,
   nodeId,
   replaceEmptied,
-} from '../storage/device/device-fixture.js';
+} from '../storage/device/device-fixture.ts';
 
 const coding = loadCodingKernel({}).kernel;
 /** Small, so that a device has several. */

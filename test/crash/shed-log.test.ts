@@ -2,16 +2,16 @@
 // virtual-time: whole stores and clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, KiB, MiB, ThemisError } from '../../src/runtime/base/index.js';
-import { keepProcessAlive, SystemError } from '../../src/runtime/io/index.js';
-import { toStoredKey } from '../../src/storage/state/records/state-key.js';
-import { transferLeader } from '../cluster/member/embedded/transfer-leader.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
-import { codeOfFailure } from '../fixtures/failures.js';
-import { stateRepairs } from '../fixtures/state-repairs.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../worlds/embedded.js';
-import { copyOf, type Machine, newMachine, openOn, powerCut, statePath } from './memory-machine.js';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.ts';
+import { codeOf, KiB, MiB, ThemisError } from '../../src/runtime/base/index.ts';
+import { keepProcessAlive, SystemError } from '../../src/runtime/io/index.ts';
+import { toStoredKey } from '../../src/storage/state/records/state-key.ts';
+import { transferLeader } from '../cluster/member/embedded/transfer-leader.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.ts';
+import { codeOfFailure } from '../fixtures/failures.ts';
+import { stateRepairs } from '../fixtures/state-repairs.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../worlds/embedded.ts';
+import { copyOf, type Machine, newMachine, openOn, powerCut, statePath } from './memory-machine.ts';
 
 test.after(keepProcessAlive());
 

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MiB } from '../../src/runtime/base/index.js';
+import { MiB } from '../../src/runtime/base/index.ts';
 
 /** `quota` is a part of a larger btrfs: statfs shows the space of the whole. */
 export type DiskKind = 'tmpfs' | 'btrfs' | 'quota';

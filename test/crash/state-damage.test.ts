@@ -3,12 +3,12 @@ import { closeSync, openSync, readdirSync, readSync, renameSync, writeSync } fro
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../src/index.js';
-import { codeOf, MiB, messageOf, must, ThemisError } from '../../src/runtime/base/index.js';
-import { SystemError, seededRandom } from '../../src/runtime/io/index.js';
-import { testAddon } from '../fixtures/addon.js';
-import { tablesOf, wreckTable } from '../fixtures/table-damage.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../src/index.ts';
+import { codeOf, MiB, messageOf, must, ThemisError } from '../../src/runtime/base/index.ts';
+import { SystemError, seededRandom } from '../../src/runtime/io/index.ts';
+import { testAddon } from '../fixtures/addon.ts';
+import { tablesOf, wreckTable } from '../fixtures/table-damage.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import {
   bytesOf,
   finished,
@@ -17,8 +17,8 @@ import {
   openOn,
   statePath,
   contentsOf as storedIn,
-} from './memory-machine.js';
-import { StoreWorkload } from './store-workload.js';
+} from './memory-machine.ts';
+import { StoreWorkload } from './store-workload.ts';
 
 const options = { segmentBytes: MiB } as const;
 const [first, last] = ['', '~'];

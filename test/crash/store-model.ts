@@ -3,7 +3,7 @@
  * the contents after a crash are the result of a prefix of all writes, and that prefix contains
  * every acknowledged one: newest values, whole batches, and nothing else.
  */
-import { assert } from '../../src/runtime/base/index.js';
+import { assert } from '../../src/runtime/base/index.ts';
 
 /** Keys and values as text in which each character is a byte. */
 export type Contents = ReadonlyMap<string, string>;

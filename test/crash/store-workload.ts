@@ -4,10 +4,10 @@
  * versions, and reopening between them. It checks what it reads, and its model knows at every
  * moment what was acknowledged.
  */
-import { assert, isThemisError, type ThemisError } from '../../src/runtime/base/index.js';
-import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { userRange } from '../../src/storage/state/index.js';
-import type { PlainStore } from '../../src/store/core/plain/plain-store.js';
+import { assert, isThemisError, type ThemisError } from '../../src/runtime/base/index.ts';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import { userRange } from '../../src/storage/state/index.ts';
+import type { PlainStore } from '../../src/store/core/plain/plain-store.ts';
 import {
   bytesOf,
   contentsOf,
@@ -18,8 +18,8 @@ import {
   type SmallOptions,
   textOf,
   wholeOf,
-} from './memory-machine.js';
-import { type Change, type Contents, StoreModel, sameContents } from './store-model.js';
+} from './memory-machine.ts';
+import { type Change, type Contents, StoreModel, sameContents } from './store-model.ts';
 
 const keyCount = 40;
 const valueBytesMax = 1400;

@@ -10,10 +10,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ThemisOptions } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { FolderModel } from './folder-model.js';
-import { type KillPlan, runWriter, type WriterReport } from './writer-process.js';
+import type { ThemisOptions } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { FolderModel } from './folder-model.ts';
+import { type KillPlan, runWriter, type WriterReport } from './writer-process.ts';
 
 const MiB = 1024 * 1024;
 const hasStrace = spawnSync('strace', ['-V']).error === undefined;

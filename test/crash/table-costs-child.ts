@@ -1,15 +1,15 @@
 /** Runs the operations of table-costs.ts, each after a file call that marks it in the trace. */
 import { existsSync, readFileSync } from 'node:fs';
-import { open } from '../../src/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../src/runtime/io/index.js';
-import { levelStores } from '../../src/storage/state/index.js';
-import { toStoredKey } from '../../src/storage/state/records/state-key.js';
-import { linkedPaths, tableDeps } from '../../src/storage/tables/index.js';
-import { type AuditPosition, auditStep } from '../../src/store/core/state-files/audit-step.js';
-import { pruneAll, takeSnapshot } from '../../src/store/core/state-files/snapshot-tasks.js';
-import { keyAt } from './large-state.js';
-import type { Operation } from './table-costs.js';
+import { open } from '../../src/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../../src/runtime/io/index.ts';
+import { levelStores } from '../../src/storage/state/index.ts';
+import { toStoredKey } from '../../src/storage/state/records/state-key.ts';
+import { linkedPaths, tableDeps } from '../../src/storage/tables/index.ts';
+import { type AuditPosition, auditStep } from '../../src/store/core/state-files/audit-step.ts';
+import { pruneAll, takeSnapshot } from '../../src/store/core/state-files/snapshot-tasks.ts';
+import { keyAt } from './large-state.ts';
+import type { Operation } from './table-costs.ts';
 
 const [directory = '', records] = process.argv.slice(2);
 const statePath = `${directory}/state`;

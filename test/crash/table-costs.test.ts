@@ -5,8 +5,8 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
-import { costsIn, manyTables } from './table-costs.js';
+import { loadLevelCalls } from '../../src/runtime/kernel/index.ts';
+import { costsIn, manyTables } from './table-costs.ts';
 
 const canRun = loadLevelCalls(undefined) !== null && spawnSync('strace', ['-V']).status === 0;
 

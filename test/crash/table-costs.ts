@@ -2,27 +2,27 @@
  * Counts, with strace, the file calls and bytes of an open, a get, a step of the audit and a
  * snapshot in stores of many tiny tables. As a program, it prints them for these numbers of tables:
  *
- *   node dist/test/crash/table-costs.js 600 6000
+ *   node test/crash/table-costs.ts 600 6000
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { open } from '../../src/index.js';
-import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { tablesOf } from '../fixtures/table-damage.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { open } from '../../src/index.ts';
+import { KiB, MiB } from '../../src/runtime/base/index.ts';
+import { tablesOf } from '../fixtures/table-damage.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import {
   type TableSizes,
   tinyTablesFlag,
   useRealTables,
   useTinyTables,
-} from '../fixtures/tiny-tables.js';
-import { load } from './large-state.js';
+} from '../fixtures/tiny-tables.ts';
+import { load } from './large-state.ts';
 
 /** A tiny table ends with its first block, which takes three records of 2 kB. */
 const recordsPerTable = 3;
-const child = fileURLToPath(new URL('./table-costs-child.js', import.meta.url));
+const child = fileURLToPath(new URL('./table-costs-child.ts', import.meta.url));
 
 export interface Cost {
   /** Calls that name a file of the store, and among them those that name a table. */

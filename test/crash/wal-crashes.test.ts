@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testProbes } from '../simulation/probe-table.js';
-import { sweepCrashes, sweepFaults, sweepRepairCrashes } from './wal-sweeps.js';
+import { testProbes } from '../simulation/probe-table.ts';
+import { sweepCrashes, sweepFaults, sweepRepairCrashes } from './wal-sweeps.ts';
 
 for (const syncMode of ['dsync', 'fdatasync', 'buffered'] as const) {
   test(`a power cut at any call of a workload keeps what was durable, mode ${syncMode}`, () => {

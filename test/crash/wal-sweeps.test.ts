@@ -1,7 +1,7 @@
 /** Torn writes, cuts and flipped bits over the log, in sizes that fit the test run. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sweepBitFlips, sweepCuts, sweepTornTails } from './wal-sweeps.js';
+import { sweepBitFlips, sweepCuts, sweepTornTails } from './wal-sweeps.ts';
 
 for (const fill of ['text', 'zeros'] as const) {
   test(`every sector subset of a torn last batch of ${fill} is recognised`, () => {

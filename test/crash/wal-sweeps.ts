@@ -3,17 +3,17 @@
  * with a flipped bit, every failing call. Each is a function with a size, throws at the first
  * violation with what is needed to repeat it, and returns how much it tried.
  */
-import { assert, messageOf } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import type { SystemErrorCode } from '../../src/runtime/io/system-error.js';
-import type { SyncMode } from '../../src/storage/wal/index.js';
-import { segmentDataOffset, segmentName } from '../../src/storage/wal/segment.js';
+import { assert, messageOf } from '../../src/runtime/base/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import type { SystemErrorCode } from '../../src/runtime/io/system-error.ts';
+import type { SyncMode } from '../../src/storage/wal/index.ts';
+import { segmentDataOffset, segmentName } from '../../src/storage/wal/segment.ts';
 import {
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   type MemoryFileSystem,
-} from '../doubles/index.js';
+} from '../doubles/index.ts';
 import {
   append,
   assertContents,
@@ -25,8 +25,8 @@ import {
   recover,
   run,
   segmentBytes,
-} from '../storage/wal/log-fixture.js';
-import { assertKept, isTypedFailure, type Promises, WalWorkload } from './wal-workload.js';
+} from '../storage/wal/log-fixture.ts';
+import { assertKept, isTypedFailure, type Promises, WalWorkload } from './wal-workload.ts';
 
 export interface SweepResult {
   /** States that were recovered. */

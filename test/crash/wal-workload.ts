@@ -2,9 +2,9 @@
  * A workload on the log that follows from a seed: batches over three streams, marks, syncs, spares,
  * truncation, reopening. It knows at every moment what was reported durable.
  */
-import { assert, isThemisError } from '../../src/runtime/base/index.js';
-import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import type { LogWriter, SyncMode } from '../../src/storage/wal/index.js';
+import { assert, isThemisError } from '../../src/runtime/base/index.ts';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import type { LogWriter, SyncMode } from '../../src/storage/wal/index.ts';
 import {
   append,
   assertContents,
@@ -12,7 +12,7 @@ import {
   type OpenedLog,
   openLog,
   run,
-} from '../storage/wal/log-fixture.js';
+} from '../storage/wal/log-fixture.ts';
 
 const streamCount = 3;
 

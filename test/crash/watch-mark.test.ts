@@ -1,10 +1,10 @@
 /** The first watch of a store shows no position before the store is durably marked as watched. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import type { CommitStream } from '../../src/store/watch/index.js';
-import { FaultyFileSystem } from '../doubles/index.js';
-import { bytesOf, type Machine, newMachine, openOn, powerCut } from './memory-machine.js';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import type { CommitStream } from '../../src/store/watch/index.ts';
+import { FaultyFileSystem } from '../doubles/index.ts';
+import { bytesOf, type Machine, newMachine, openOn, powerCut } from './memory-machine.ts';
 
 async function isMarked(machine: Machine): Promise<boolean> {
   const { store } = await openOn(machine);

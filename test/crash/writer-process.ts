@@ -3,11 +3,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { RecoveryReport } from '../../src/index.js';
-import type { WriterJob } from '../fixtures/writer-child.js';
-import { type WorkerState, workers } from './folder-model.js';
+import type { RecoveryReport } from '../../src/index.ts';
+import type { WriterJob } from '../fixtures/writer-child.ts';
+import { type WorkerState, workers } from './folder-model.ts';
 
-const program = fileURLToPath(new URL('../fixtures/writer-child.js', import.meta.url));
+const program = fileURLToPath(new URL('../fixtures/writer-child.ts', import.meta.url));
 
 /** Kill when the child has said `after` for the `nth` time, and `delayMs` later. */
 export interface KillPlan {

@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { compileForMacos, importNative, type Machine, testWithZig } from './zig.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { compileForMacos, importNative, type Machine, testWithZig } from './zig.ts';
 
 const check = await importNative('darwin/check.mjs');
 const problemsIn: (bytes: Buffer, machine: Machine) => string[] = check.macosProblems;

@@ -5,8 +5,8 @@ import { createRequire } from 'node:module';
 import { join, resolve, sep } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { compileForMacos, importNative, native, testWithZig } from './zig.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { compileForMacos, importNative, native, testWithZig } from './zig.ts';
 
 const sources = readdirSync(native, { recursive: true, encoding: 'utf8' })
   .map((name) => name.replaceAll(sep, '/'))

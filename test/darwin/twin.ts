@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { lockFile } from '../../src/runtime/io/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { addonFile } from '../runtime/kernel/addon-file.js';
+import { lockFile } from '../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { addonFile } from '../runtime/kernel/addon-file.ts';
 
 const isTwinLoaded = () =>
   readFileSync('/proc/self/maps', 'utf8').includes('/darwin-twin/Release/');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { test } from 'uvu';
-import { repository } from '../runner/execute.js';
+import { repository } from '../runner/execute.ts';
 
 export const native = join(repository, 'native');
 

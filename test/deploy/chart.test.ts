@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { pathOf } from './files.js';
+import { pathOf } from './files.ts';
 
 function helm(values: object) {
   const set = Object.entries(values).map(

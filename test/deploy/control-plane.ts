@@ -4,9 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { eventually } from './eventually.js';
-import { pathOf } from './files.js';
-import type { Hosts } from './hosts.js';
+import { eventually } from './eventually.ts';
+import { pathOf } from './files.ts';
+import type { Hosts } from './hosts.ts';
 
 const controlHost = 'control';
 export const namespacePath = '/api/v1/namespaces/shop';

@@ -6,11 +6,11 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/runtime/base/index.js';
-import type { InjectedFaults } from '../../src/runtime/io/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { eventually } from './eventually.js';
-import { pathOf, textOf } from './files.js';
+import { must } from '../../src/runtime/base/index.ts';
+import type { InjectedFaults } from '../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { eventually } from './eventually.ts';
+import { pathOf, textOf } from './files.ts';
 
 interface Demo {
   readonly endpoints: readonly string[];

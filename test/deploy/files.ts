@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 export function pathOf(name: string): string {
-  return fileURLToPath(new URL(`../../../${name}`, import.meta.url));
+  return fileURLToPath(new URL(`../../${name}`, import.meta.url));
 }
 
 export function textOf(name: string): string {

@@ -6,7 +6,7 @@ import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_pro
 import { appendFileSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const prefix = `themis-${process.pid}`;
 

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import type { ControlPlane } from './control-plane.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import type { ControlPlane } from './control-plane.ts';
 
 interface CertificateSpec {
   readonly secretName: string;

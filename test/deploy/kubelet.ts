@@ -1,10 +1,10 @@
 /** Stands in for the kubelets: starts scheduled pods, reports their status, and ends deleted ones. */
 import { setTimeout } from 'node:timers/promises';
-import { messageOf } from '../../src/runtime/base/index.js';
-import { type ControlPlane, namespacePath } from './control-plane.js';
-import type { Hosts } from './hosts.js';
-import { Pod } from './pod.js';
-import type { PodObject } from './pod-object.js';
+import { messageOf } from '../../src/runtime/base/index.ts';
+import { type ControlPlane, namespacePath } from './control-plane.ts';
+import type { Hosts } from './hosts.ts';
+import { Pod } from './pod.ts';
+import type { PodObject } from './pod-object.ts';
 
 /** A node that was stopped because its pod was deleted. */
 export interface NodeStop {

@@ -8,15 +8,15 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { messageOf } from '../../src/runtime/base/index.js';
-import { issueAuthority } from '../network/security/certificates.js';
-import { ControlPlane } from './control-plane.js';
-import { eventually } from './eventually.js';
-import { commandsOf, pathOf } from './files.js';
-import { Hosts } from './hosts.js';
-import { certificateKind, issueCertificates } from './issuer.js';
-import { Kubelet, type NodeStop } from './kubelet.js';
-import type { Pod } from './pod.js';
+import { messageOf } from '../../src/runtime/base/index.ts';
+import { issueAuthority } from '../network/security/certificates.ts';
+import { ControlPlane } from './control-plane.ts';
+import { eventually } from './eventually.ts';
+import { commandsOf, pathOf } from './files.ts';
+import { Hosts } from './hosts.ts';
+import { certificateKind, issueCertificates } from './issuer.ts';
+import { Kubelet, type NodeStop } from './kubelet.ts';
+import type { Pod } from './pod.ts';
 
 const chart = pathOf('deploy/helm');
 /** The commit of the previous release. */

@@ -2,7 +2,7 @@
 import { pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { pathOf } from './files.js';
+import { pathOf } from './files.ts';
 
 const { nextStep, stateOf } = await import(
   pathToFileURL(pathOf('deploy/helm/rollout/next-step.mjs')).href

@@ -13,11 +13,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { must } from '../../src/runtime/base/index.js';
-import { type ControlPlane, namespacePath } from './control-plane.js';
-import { pathOf } from './files.js';
-import type { Hosts } from './hosts.js';
-import type { Container, FileSource, PodObject, Projection, Volume } from './pod-object.js';
+import { must } from '../../src/runtime/base/index.ts';
+import { type ControlPlane, namespacePath } from './control-plane.ts';
+import { pathOf } from './files.ts';
+import type { Hosts } from './hosts.ts';
+import type { Container, FileSource, PodObject, Projection, Volume } from './pod-object.ts';
 
 const entrypoint = [process.execPath, '/themis/dist/bundle/admin/cli/main.js'];
 

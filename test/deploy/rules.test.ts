@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { alertNames, runbooks, textOf } from './files.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { alertNames, runbooks, textOf } from './files.ts';
 
 /** The text of a file before its list, and then each entry, whose first field is `start`. */
 function entriesOf(file: string, start: string): string[] {

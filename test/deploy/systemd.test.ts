@@ -1,8 +1,8 @@
 /** The systemd unit fits the configuration that deploy/README.md gives for it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hostPortOf } from '../../src/runtime/base/index.js';
-import { textOf } from './files.js';
+import { hostPortOf } from '../../src/runtime/base/index.ts';
+import { textOf } from './files.ts';
 
 const readme = textOf('deploy/README.md');
 const example = JSON.parse(/```json\n([^`]*)```/.exec(readme)?.[1] ?? '');

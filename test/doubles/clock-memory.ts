@@ -1,6 +1,6 @@
 /** A clock that only a test or the simulator advances. It fires alarms as it passes them. */
-import { assert } from '../../src/runtime/base/index.js';
-import type { Clock, TimerHandle } from '../../src/runtime/io/time/clock.js';
+import { assert } from '../../src/runtime/base/index.ts';
+import type { Clock, TimerHandle } from '../../src/runtime/io/time/clock.ts';
 
 interface Alarm {
   readonly dueMs: number;

@@ -6,16 +6,16 @@
  * below `/log/`, once; with `sticky`, every one from the third on. A test that must survive a
  * fault anywhere runs its workload with nth = 1, 2, 3, ... until `fired()` stays 0.
  */
-import { assert } from '../../src/runtime/base/index.js';
+import { assert } from '../../src/runtime/base/index.ts';
 import type {
   FileHandle,
   FileStat,
   FileSystem,
   OpenOptions,
   Space,
-} from '../../src/runtime/io/files/file-system.js';
-import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.js';
-import { MemoryFileHandle } from './memory-file-handle.js';
+} from '../../src/runtime/io/files/file-system.ts';
+import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.ts';
+import { MemoryFileHandle } from './memory-file-handle.ts';
 
 /** Distinguishes an injected fault from a refusal of the file system below. */
 export class InjectedError extends SystemError {}

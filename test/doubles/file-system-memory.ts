@@ -9,20 +9,20 @@
  * - A file takes the space of its whole length, rounded up to pages.
  */
 import { posix } from 'node:path';
-import { alignUp, assert, must } from '../../src/runtime/base/index.js';
+import { alignUp, assert, must } from '../../src/runtime/base/index.ts';
 import type {
   FileHandle,
   FileStat,
   FileSystem,
   OpenOptions,
   Space,
-} from '../../src/runtime/io/files/file-system.js';
-import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.js';
-import type { RandomStream } from '../../src/runtime/io/time/random.js';
-import { MemoryDirectory, type MemoryNode, NameJournal } from './memory-directory.js';
-import { type CrashChoice, MemoryFile, type SettledChoice } from './memory-file.js';
-import { MemoryFileHandle, type SpaceAccount } from './memory-file-handle.js';
-import { pageBytes, pageSectorBytes } from './sparse-image.js';
+} from '../../src/runtime/io/files/file-system.ts';
+import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.ts';
+import type { RandomStream } from '../../src/runtime/io/time/random.ts';
+import { MemoryDirectory, type MemoryNode, NameJournal } from './memory-directory.ts';
+import { type CrashChoice, MemoryFile, type SettledChoice } from './memory-file.ts';
+import { MemoryFileHandle, type SpaceAccount } from './memory-file-handle.ts';
+import { pageBytes, pageSectorBytes } from './sparse-image.ts';
 
 export interface MemoryFileSystemOptions {
   /** Space in all, in bytes; writes beyond it are cut short, then fail with ENOSPC. */

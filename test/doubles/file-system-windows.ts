@@ -11,10 +11,10 @@ import type {
   FileSystem,
   OpenOptions,
   Space,
-} from '../../src/runtime/io/files/file-system.js';
-import { windowsFiles } from '../../src/runtime/io/files/windows-files.js';
-import { SystemError } from '../../src/runtime/io/system-error.js';
-import type { RandomStream } from '../../src/runtime/io/time/random.js';
+} from '../../src/runtime/io/files/file-system.ts';
+import { windowsFiles } from '../../src/runtime/io/files/windows-files.ts';
+import { SystemError } from '../../src/runtime/io/system-error.ts';
+import type { RandomStream } from '../../src/runtime/io/time/random.ts';
 
 interface Holder {
   path: string;

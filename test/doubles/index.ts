@@ -3,8 +3,8 @@
  * deterministic: the same calls and seeds give the same results.
  */
 
-export { backgroundOn } from './background.js';
-export { ManualClock } from './clock-memory.js';
+export { backgroundOn } from './background.ts';
+export { ManualClock } from './clock-memory.ts';
 export {
   crashPointOperations,
   type FaultRule,
@@ -13,9 +13,9 @@ export {
   type FileOperation,
   fileOperations,
   InjectedError,
-} from './file-system-faulty.js';
-export { MemoryFileSystem } from './file-system-memory.js';
-export { WindowsFileSystem } from './file-system-windows.js';
-export { MemoryStores } from './key-value-store-memory.js';
-export type { CrashChoice } from './memory-file.js';
-export { memoryTimers } from './timers-memory.js';
+} from './file-system-faulty.ts';
+export { MemoryFileSystem } from './file-system-memory.ts';
+export { WindowsFileSystem } from './file-system-windows.ts';
+export { MemoryStores } from './key-value-store-memory.ts';
+export type { CrashChoice } from './memory-file.ts';
+export { memoryTimers } from './timers-memory.ts';

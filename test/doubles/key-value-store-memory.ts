@@ -9,9 +9,9 @@
  * Contents are two parallel sorted arrays that are immutable once an iterator or a durable copy
  * refers to them: the next write copies them first.
  */
-import { assert, compareBytes, smallBytes, ThemisError } from '../../src/runtime/base/index.js';
-import type { KeyRange } from '../../src/runtime/base/key-interval.js';
-import type { Kernel } from '../../src/runtime/kernel/index.js';
+import { assert, compareBytes, smallBytes, ThemisError } from '../../src/runtime/base/index.ts';
+import type { KeyRange } from '../../src/runtime/base/key-interval.ts';
+import type { Kernel } from '../../src/runtime/kernel/index.ts';
 import type {
   KeyCount,
   KeyValueBatch,
@@ -20,9 +20,9 @@ import type {
   KeyValueSnapshot,
   KeyValueStore,
   KeyValueStores,
-} from '../../src/storage/state/kv/key-value-store.js';
-import type { AuditResult } from '../../src/storage/tables/leveldb-audit.js';
-import { MemoryLoopReader, type ReadStored } from './loop-reader-memory.js';
+} from '../../src/storage/state/kv/key-value-store.ts';
+import type { AuditResult } from '../../src/storage/tables/leveldb-audit.ts';
+import { MemoryLoopReader, type ReadStored } from './loop-reader-memory.ts';
 
 interface Contents {
   readonly keys: Uint8Array[];

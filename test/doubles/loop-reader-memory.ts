@@ -1,8 +1,8 @@
 /** The addon's reader for a store in memory. It reads slices of records, and gives up all else. */
-import { compareBytes } from '../../src/runtime/base/index.js';
-import type { Kernel, LevelCalls } from '../../src/runtime/kernel/index.js';
-import { LoopReader, type SliceQuery } from '../../src/storage/state/kv/loop-reader.js';
-import { packedHeaderBytes } from '../../src/storage/state/kv/packed-entries.js';
+import { compareBytes } from '../../src/runtime/base/index.ts';
+import type { Kernel, LevelCalls } from '../../src/runtime/kernel/index.ts';
+import { LoopReader, type SliceQuery } from '../../src/storage/state/kv/loop-reader.ts';
+import { packedHeaderBytes } from '../../src/storage/state/kv/packed-entries.ts';
 import {
   answer,
   queryKeys,
@@ -10,15 +10,15 @@ import {
   queryStops,
   queryWords,
   wordFields,
-} from '../../src/storage/state/kv/query-memory.js';
-import { toUserKey } from '../../src/storage/state/records/state-key.js';
+} from '../../src/storage/state/kv/query-memory.ts';
+import { toUserKey } from '../../src/storage/state/records/state-key.ts';
 import {
   currentHeaderBytes,
   isCurrent,
   kindOfRecord,
   recordVersion,
   valueKinds,
-} from '../../src/storage/state/records/state-record.js';
+} from '../../src/storage/state/records/state-record.ts';
 
 /** The stored entries from `from` up to `to`; null if the store cannot be read. */
 export type ReadStored = (from: Uint8Array, to: Uint8Array) => [Uint8Array, Uint8Array][] | null;

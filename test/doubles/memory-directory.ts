@@ -11,7 +11,7 @@
  *
  * So a rename is all or nothing, and a moved node is never lost between two names.
  */
-import type { MemoryFile, SettledChoice } from './memory-file.js';
+import type { MemoryFile, SettledChoice } from './memory-file.ts';
 
 export type MemoryNode = MemoryFile | MemoryDirectory;
 

@@ -1,10 +1,10 @@
 /** An open file of the memory file system. */
 
-import type { FileHandle, OpenOptions } from '../../src/runtime/io/files/file-system.js';
-import { checkPosition, checkRange } from '../../src/runtime/io/files/transfer.js';
-import { SystemError } from '../../src/runtime/io/system-error.js';
-import type { MemoryFile } from './memory-file.js';
-import { pageBytes } from './sparse-image.js';
+import type { FileHandle, OpenOptions } from '../../src/runtime/io/files/file-system.ts';
+import { checkPosition, checkRange } from '../../src/runtime/io/files/transfer.ts';
+import { SystemError } from '../../src/runtime/io/system-error.ts';
+import type { MemoryFile } from './memory-file.ts';
+import { pageBytes } from './sparse-image.ts';
 
 /** The file system's services to a handle: space accounting and name lookup. */
 export interface SpaceAccount {

@@ -10,8 +10,8 @@
  * the length apart from it. A pending resize is journalled: it reaches the disk after
  * all earlier resizes, and no write made after it gets there before it.
  */
-import type { RandomStream } from '../../src/runtime/io/time/random.js';
-import { pageBytes, pageSectorBytes, SparseImage } from './sparse-image.js';
+import type { RandomStream } from '../../src/runtime/io/time/random.ts';
+import { pageBytes, pageSectorBytes, SparseImage } from './sparse-image.ts';
 
 type PendingChange =
   | {

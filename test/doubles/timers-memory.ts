@@ -1,8 +1,8 @@
 /** Timers that fire while a ManualClock advances, in order of time, then of setting. */
-import type { TimerHandle, Timers } from '../../src/runtime/io/time/clock.js';
-import { setImmediate } from '../../src/runtime/io/time/real-timers.js';
-import { checkDelay, checkPeriod } from '../../src/runtime/io/time/timers-node.js';
-import type { ManualClock } from './clock-memory.js';
+import type { TimerHandle, Timers } from '../../src/runtime/io/time/clock.ts';
+import { setImmediate } from '../../src/runtime/io/time/real-timers.ts';
+import { checkDelay, checkPeriod } from '../../src/runtime/io/time/timers-node.ts';
+import type { ManualClock } from './clock-memory.ts';
 
 export function memoryTimers(clock: ManualClock): Timers {
   return {

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { codeOf } from '../../src/runtime/base/index.js';
-import type { Disks } from './disk.js';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import type { Disks } from './disk.ts';
 
 /** Longer than any answer takes on a busy machine. */
 const answerMsMax = 120_000;

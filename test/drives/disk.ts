@@ -10,7 +10,7 @@ import { accessSync, constants, mkdtempSync, readFileSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { MiB, must } from '../../src/runtime/base/index.js';
+import { MiB, must } from '../../src/runtime/base/index.ts';
 
 /** `bytes` is the smallest size for a store that fills it, with the default options of mkfs. */
 const kinds = {

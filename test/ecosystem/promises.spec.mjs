@@ -2,10 +2,10 @@
 // @vitest-environment jsdom
 import { type } from 'arktype';
 import { afterAll, describe, expect, test } from 'vitest';
-import { openMemory } from '../../dist/src/index.js';
-import { Site } from '../../dist/test/promises/forms.js';
-import { runTrial } from '../../dist/test/promises/suite.js';
-import { topics } from '../../dist/test/promises/topics.js';
+import { openMemory } from '../../src/index.ts';
+import { Site } from '../../test/promises/forms.ts';
+import { runTrial } from '../../test/promises/suite.ts';
+import { topics } from '../../test/promises/topics.ts';
 
 test('a Buffer is of another realm here', () => {
   expect(Buffer.alloc(0) instanceof Uint8Array).toBe(false);

@@ -1,14 +1,14 @@
 /** Writes docs/reference/API.md from what the entry points export, and the types that they name. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { type Declaration, type Documented, readDeclarations } from './declarations.js';
+import { type Declaration, type Documented, readDeclarations } from './declarations.ts';
 
 const modules = ['queue', 'session', 'keyv'];
 const entryOf = (folder: string) =>
-  fileURLToPath(new URL(`../../src/${folder}index.d.ts`, import.meta.url));
+  fileURLToPath(new URL(`../../dist/types/${folder}index.d.ts`, import.meta.url));
 const entries = ['', ...modules.map((name) => `modules/${name}/`)].map(entryOf);
 
-export const apiUrl = new URL('../../../docs/reference/API.md', import.meta.url);
+export const apiUrl = new URL('../../docs/reference/API.md', import.meta.url);
 
 /** The page is edited by hand up to this line. */
 const marker = '<!-- `npm run docs` writes the rest from the types. -->';

@@ -1,8 +1,8 @@
 /** Makes docs/internals/LIMITS.md: the constants of `*-limits.ts` that a page names. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { limits } from '../../src/runtime/config/index.js';
-import { pages, root } from './pages.js';
+import { limits } from '../../src/runtime/config/index.ts';
+import { pages, root } from './pages.ts';
 
 export const limitsPath = 'docs/internals/LIMITS.md';
 

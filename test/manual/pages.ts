@@ -4,9 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { transformSync } from 'esbuild';
-import { withSlashes } from '../../src/runtime/io/index.js';
+import { withSlashes } from '../../src/runtime/io/index.ts';
 
-export const root = fileURLToPath(new URL('../../..', import.meta.url));
+export const root = fileURLToPath(new URL('../..', import.meta.url));
 
 const files = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' });
 const docs = files.filter((name) => name.endsWith('.md')).map(withSlashes);

@@ -4,10 +4,10 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readResults, writeFiles } from '../../bench/manual/pages.js';
-import { apiPage, apiUrl } from './api-page.js';
-import { limitsPage, limitsPath } from './limits-page.js';
-import { root } from './pages.js';
+import { readResults, writeFiles } from '../../bench/manual/pages.ts';
+import { apiPage, apiUrl } from './api-page.ts';
+import { limitsPage, limitsPath } from './limits-page.ts';
+import { root } from './pages.ts';
 
 writeFileSync(apiUrl, apiPage());
 writeFileSync(join(root, limitsPath), limitsPage());

@@ -1,16 +1,16 @@
 /**
  * Runs the lives of a store until one of them ends with a kill, or the plan is complete.
  *
- *   node dist/test/model/child.js <folder of the run>
+ *   node test/model/child.ts <folder of the run>
  */
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { useTinyTables } from '../fixtures/tiny-tables.js';
-import { deepen } from './deepen.js';
-import { Life } from './life.js';
-import { countsText } from './plan.js';
-import { Progress } from './progress.js';
-import { Site, stateFolders } from './site.js';
+import { useTinyTables } from '../fixtures/tiny-tables.ts';
+import { deepen } from './deepen.ts';
+import { Life } from './life.ts';
+import { countsText } from './plan.ts';
+import { Progress } from './progress.ts';
+import { Site, stateFolders } from './site.ts';
 
 const reportMs = 30_000;
 

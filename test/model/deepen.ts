@@ -1,12 +1,12 @@
 /** Takes a small store to LevelDB's last level, which it would need 40 MB or more to reach. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bodyOf } from '../../src/runtime/codec/index.js';
-import { nodeFileSystem } from '../../src/runtime/io/index.js';
-import { portableKernel } from '../../src/runtime/kernel/index.js';
-import { checkLog } from '../../src/storage/tables/leveldb-log.js';
-import { LevelDbVersion, type LiveTable } from '../../src/storage/tables/leveldb-version.js';
-import { logOf } from '../storage/tables/leveldb-log-bytes.js';
+import { bodyOf } from '../../src/runtime/codec/index.ts';
+import { nodeFileSystem } from '../../src/runtime/io/index.ts';
+import { portableKernel } from '../../src/runtime/kernel/index.ts';
+import { checkLog } from '../../src/storage/tables/leveldb-log.ts';
+import { LevelDbVersion, type LiveTable } from '../../src/storage/tables/leveldb-version.ts';
+import { logOf } from '../storage/tables/leveldb-log-bytes.ts';
 
 const lastLevel = 6;
 /** Tags of an edit's fields. */

@@ -2,7 +2,7 @@
  * The map that a store is compared with. It holds only a version for each key, 4 bytes, and derives
  * keys and values from numbers. Keys sort as their numbers do.
  */
-import { seededRandom } from '../../src/runtime/io/time/random-seeded.js';
+import { seededRandom } from '../../src/runtime/io/time/random-seeded.ts';
 
 /** By the number of the key: the write that set its value, counted from 1; 0 for no value. */
 export type Versions = Uint32Array;

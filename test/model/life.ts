@@ -2,16 +2,16 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import { seededRandom } from '../../src/runtime/io/time/random-seeded.js';
-import { open, restore } from '../fixtures/shipped.js';
-import { boundBefore, keyAt } from './entries.js';
-import { Orders } from './orders.js';
-import type { Plan } from './plan.js';
-import type { Progress } from './progress.js';
-import { Reader, Scan, type Span, type View } from './reader.js';
-import { kernelOption, type Site } from './site.js';
-import { Writer } from './writer.js';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import { seededRandom } from '../../src/runtime/io/time/random-seeded.ts';
+import { open, restore } from '../fixtures/shipped.ts';
+import { boundBefore, keyAt } from './entries.ts';
+import { Orders } from './orders.ts';
+import type { Plan } from './plan.ts';
+import type { Progress } from './progress.ts';
+import { Reader, Scan, type Span, type View } from './reader.ts';
+import { kernelOption, type Site } from './site.ts';
+import { Writer } from './writer.ts';
 
 /** An iterator, a snapshot or a job that lasts while the writer goes on. */
 interface Companion {

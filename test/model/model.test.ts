@@ -1,11 +1,11 @@
 /**
- * The model test with tiny tables. `node dist/test/model/model.test.js <seed>` repeats the calls of
+ * The model test with tiny tables. `node test/model/model.test.ts <seed>` repeats the calls of
  * a run; `npm run sweep` has every form at the real sizes.
  */
 // real-time: LevelDB's threads compact beside the reads, in a process that is killed
 import { test } from 'uvu';
-import { testAddon } from '../fixtures/addon.js';
-import { runTiny } from './tiny.js';
+import { testAddon } from '../fixtures/addon.ts';
+import { runTiny } from './tiny.ts';
 
 // classic-level has no tables this small; portable.test.ts has its sizes.
 testAddon('every read is right while compactions pass through all levels', async () => {

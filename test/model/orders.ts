@@ -1,8 +1,8 @@
 /** A collection beside the keys of the model, with two indexes and with TTLs. */
 import { deepStrictEqual } from 'node:assert';
-import { type Themis, typed } from '../../src/index.js';
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import type { Progress } from './progress.js';
+import { type Themis, typed } from '../../src/index.ts';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import type { Progress } from './progress.ts';
 
 const groups = 5;
 

@@ -1,5 +1,5 @@
 /** The size and form of a run, and its counts. Both pass between processes as JSON. */
-import type { TableSizes } from '../fixtures/tiny-tables.js';
+import type { TableSizes } from '../fixtures/tiny-tables.ts';
 
 /** `portable` is a plain store without the addon; `nodes` is a client of three nodes. */
 export const forms = ['plain', 'portable', 'replicas', 'nodes'] as const;

@@ -1,7 +1,7 @@
 /** The model test with the smallest tables of classic-level. */
 // real-time: LevelDB's threads compact beside the reads, in a process that is killed
 import { test } from 'uvu';
-import { runTiny } from './tiny.js';
+import { runTiny } from './tiny.ts';
 
 test('every read is right without the addon', async () => {
   const needed = { compactions: 20, intoEachLevel: 0 };

@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
-import type { Change, Versions } from './entries.js';
-import { type Counts, newCounts, type Plan } from './plan.js';
+import type { Change, Versions } from './entries.ts';
+import { type Counts, newCounts, type Plan } from './plan.ts';
 
 export class Progress {
   readonly plan: Plan;

@@ -1,8 +1,8 @@
 /** Reads of a store, each compared with the map. */
-import type { Themis } from '../../src/index.js';
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import { boundBefore, keyAt, type Versions, valueAt } from './entries.js';
-import type { Counts, Plan } from './plan.js';
+import type { Themis } from '../../src/index.ts';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import { boundBefore, keyAt, type Versions, valueAt } from './entries.ts';
+import type { Counts, Plan } from './plan.ts';
 
 /** A store at one point in time: the latest, unless `snapshot` is given. */
 export interface View {

@@ -8,11 +8,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freeAddresses } from '../api/server/free-ports.js';
-import type { Counts, Plan } from './plan.js';
-import { Progress } from './progress.js';
+import { freeAddresses } from '../api/server/free-ports.ts';
+import type { Counts, Plan } from './plan.ts';
+import { Progress } from './progress.ts';
 
-const child = fileURLToPath(new URL('./child.js', import.meta.url));
+const child = fileURLToPath(new URL('./child.ts', import.meta.url));
 
 /** Rejects at the first wrong read, error or crash, and then keeps the store for a diagnosis. */
 export async function runModel(plan: Plan): Promise<Counts> {

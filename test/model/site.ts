@@ -1,9 +1,9 @@
 /** A store in one of the forms, and the counts of its LevelDBs. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RunningNode, Themis } from '../../src/index.js';
-import { connect, open, startNode } from '../fixtures/shipped.js';
-import type { Counts, Plan } from './plan.js';
+import type { RunningNode, Themis } from '../../src/index.ts';
+import { connect, open, startNode } from '../fixtures/shipped.ts';
+import type { Counts, Plan } from './plan.ts';
 
 /** The options of every store of a run, also of restored ones. */
 export function kernelOption(plan: Plan): { readonly kernel?: 'portable' } {

@@ -1,7 +1,7 @@
 /** The model test at the real sizes, as a sweep for each form: `model-plain`, `model-nodes`. */
-import type { SweepResult } from '../crash/engine-sweeps.js';
-import { compactionsOf, countsText, type Form, forms, realPlan } from './plan.js';
-import { runModel } from './run.js';
+import type { SweepResult } from '../crash/engine-sweeps.ts';
+import { compactionsOf, countsText, type Form, forms, realPlan } from './plan.ts';
+import { runModel } from './run.ts';
 
 interface Size {
   readonly seed: number;

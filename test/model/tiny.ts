@@ -1,8 +1,8 @@
 /** Runs of the model test with tiny tables. An argument of the process is their seed. */
 import { randomInt } from 'node:crypto';
 import * as assert from 'uvu/assert';
-import { compactionsOf, countsText, newCounts, type Plan } from './plan.js';
-import { runModel } from './run.js';
+import { compactionsOf, countsText, newCounts, type Plan } from './plan.ts';
+import { runModel } from './run.ts';
 
 const seed = Number(process.argv[2] ?? randomInt(2 ** 31));
 /** The smallest sizes that the addon accepts. classic-level raises them to 64 KiB and 1 MiB. */

@@ -1,9 +1,9 @@
 /** The one writer: each of its calls changes the store and the map alike. */
-import type { Themis } from '../../src/index.js';
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import { type Change, keyAt, valueAt } from './entries.js';
-import type { Progress } from './progress.js';
-import { boundsOf, type Reader, type Span } from './reader.js';
+import type { Themis } from '../../src/index.ts';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import { type Change, keyAt, valueAt } from './entries.ts';
+import type { Progress } from './progress.ts';
+import { boundsOf, type Reader, type Span } from './reader.ts';
 
 /** Batches whose keys are remembered for reads, of those that wrote their keys several times. */
 const rewrittenMax = 256;

@@ -3,10 +3,10 @@ import { deepStrictEqual } from 'node:assert';
 import { runInNewContext } from 'node:vm';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { cborEncoding } from '../../src/modules/common/index.js';
-import { nextDueMs } from '../../src/modules/queue/schedule.js';
-import { fromTagged, toTagged } from '../../src/runtime/base/index.js';
-import * as fc from '../fixtures/properties.js';
+import { cborEncoding } from '../../src/modules/common/index.ts';
+import { nextDueMs } from '../../src/modules/queue/schedule.ts';
+import { fromTagged, toTagged } from '../../src/runtime/base/index.ts';
+import * as fc from '../fixtures/properties.ts';
 
 const { encode, decode } = cborEncoding;
 

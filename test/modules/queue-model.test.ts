@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/runtime/base/index.js';
-import * as fc from '../fixtures/properties.js';
-import { QueueWorld } from './queue-world.js';
+import { must } from '../../src/runtime/base/index.ts';
+import * as fc from '../fixtures/properties.ts';
+import { QueueWorld } from './queue-world.ts';
 
 const claimMs = 6_000;
 const id = fc.constantFrom('a', 'b', 'c', 'd');

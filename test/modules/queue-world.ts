@@ -3,15 +3,15 @@
  * within microtasks, so a seed repeats a run. Transactions run one after the other.
  */
 import { setImmediate } from 'node:timers/promises';
-import { Dispatcher } from '../../src/modules/queue/dispatcher.js';
-import { queueCalls } from '../../src/modules/queue/job-calls.js';
-import { JobStore } from '../../src/modules/queue/job-store.js';
-import type { JobState, QueuePolicy } from '../../src/modules/queue/job-table.js';
-import { RunMeter } from '../../src/modules/queue/metrics.js';
-import { compareSlots, type JobSlot } from '../../src/modules/queue/slots.js';
-import type { FailedJob, QueueJob } from '../../src/modules/queue/types.js';
-import { ThemisError, Waiters } from '../../src/runtime/base/index.js';
-import { ManualClock, memoryTimers } from '../doubles/index.js';
+import { Dispatcher } from '../../src/modules/queue/dispatcher.ts';
+import { queueCalls } from '../../src/modules/queue/job-calls.ts';
+import { JobStore } from '../../src/modules/queue/job-store.ts';
+import type { JobState, QueuePolicy } from '../../src/modules/queue/job-table.ts';
+import { RunMeter } from '../../src/modules/queue/metrics.ts';
+import { compareSlots, type JobSlot } from '../../src/modules/queue/slots.ts';
+import type { FailedJob, QueueJob } from '../../src/modules/queue/types.ts';
+import { ThemisError, Waiters } from '../../src/runtime/base/index.ts';
+import { ManualClock, memoryTimers } from '../doubles/index.ts';
 
 type Part = 'states' | 'data' | 'slots' | 'failed';
 type SlotChange = { readonly type: 'put' | 'del'; readonly key: JobSlot };

@@ -1,9 +1,9 @@
 /** The rules of a queue's workers, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { describeFailure } from '../../src/modules/queue/failure.js';
-import type { QueueJob } from '../../src/modules/queue/index.js';
-import { QueueWorld } from './queue-world.js';
+import { describeFailure } from '../../src/modules/queue/failure.ts';
+import type { QueueJob } from '../../src/modules/queue/index.ts';
+import { QueueWorld } from './queue-world.ts';
 
 const claimMs = 6_000;
 const hang = () => new Promise(() => undefined);

@@ -1,8 +1,8 @@
 /** Bugs of the archive that the simulator must find in its profile `archive`. */
-import type { SimulatedBug } from './find-by-seeds.js';
+import type { SimulatedBug } from './find-by-seeds.ts';
 
 function bug(name: string, file: string, find: string, replace: string): SimulatedBug {
-  const edits = [{ file: `src/store/backup/archive/${file}.js`, find, replace }];
+  const edits = [{ file: `src/store/backup/archive/${file}.ts`, find, replace }];
   return { name, profile: 'archive', edits };
 }
 

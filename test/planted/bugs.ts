@@ -1,122 +1,114 @@
-/** The bugs that are planted, each with the test that must catch it. Files are compiled ones. */
-import { copyBugs } from './copy-bugs.js';
-import { placeBugs } from './place-bugs.js';
-import { readBugs } from './read-bugs.js';
-import { repairBugs } from './repair-bugs.js';
-import type { PlantedBug } from './run-planted.js';
+/** The bugs that are planted, each with the test that must catch it. */
+import { copyBugs } from './copy-bugs.ts';
+import { placeBugs } from './place-bugs.ts';
+import { readBugs } from './read-bugs.ts';
+import { repairBugs } from './repair-bugs.ts';
+import type { PlantedBug } from './run-planted.ts';
 
-const powerCuts = 'test/crash/engine-power-cuts.test.js';
-const faults = 'test/crash/engine-faults.test.js';
-const damage = 'test/crash/engine-damage.test.js';
-const memory = 'test/store/core/backend/backend-memory.test.js';
+const powerCuts = 'test/crash/engine-power-cuts.test.ts';
+const faults = 'test/crash/engine-faults.test.ts';
+const damage = 'test/crash/engine-damage.test.ts';
+const memory = 'test/store/core/backend/backend-memory.test.ts';
 
-const clientKills = 'test/crash/client-kills.test.js';
-const deviceCrashes = 'test/crash/device-crashes.test.js';
-const compaction = 'test/storage/device/compaction.test.js';
+const clientKills = 'test/crash/client-kills.test.ts';
+const deviceCrashes = 'test/crash/device-crashes.test.ts';
+const compaction = 'test/storage/device/compaction.test.ts';
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a read of a fragment is never hedged',
-    file: 'src/cluster/replica/values/stripe-gathering.js',
+    file: 'src/cluster/replica/values/stripe-gathering.ts',
     find: `late.add(node);`,
     replace: `;`,
-    test: 'test/simulation/nodes/sick-disk.test.js',
+    test: 'test/simulation/nodes/sick-disk.test.ts',
     expects: 'large values pass the hung device of a leader among 3 nodes',
   },
   {
     name: 'a repair that waits for a hung node holds the memory of reads',
-    file: 'src/cluster/replica/values/cluster-values.js',
+    file: 'src/cluster/replica/values/cluster-values.ts',
     find: `slab: this.#repairSlab,`,
     replace: `slab: this.#slab,`,
-    test: 'test/simulation/nodes/sick-disk.test.js',
+    test: 'test/simulation/nodes/sick-disk.test.ts',
     expects: 'repairs that wait for a hung follower hold up no get, and its node may stop',
   },
   {
     name: 'a repeated join gets another incarnation',
-    file: 'src/cluster/member/directory/directory-leader.js',
+    file: 'src/cluster/member/directory/directory-leader.ts',
     find: `node.joinId === joinId`,
     replace: `false`,
-    test: 'test/simulation/nodes/slow-disks.test.js',
+    test: 'test/simulation/nodes/slow-disks.test.ts',
     expects: 'a node is replaced beside syncs of up to 8000 ms',
   },
   {
     name: "a leader does not poll its log at a follower's answer",
-    file: 'src/cluster/replica/driver/node-driver.js',
-    find: `if (this.isRunning)
-                log.poll();`,
+    file: 'src/cluster/replica/driver/node-driver.ts',
+    find: 'if (this.isRunning) log.poll();',
     replace: ``,
-    test: 'test/cluster/replica/driver/node-driver.test.js',
+    test: 'test/cluster/replica/driver/node-driver.test.ts',
     expects: 'a leader with one follower commits at its answer',
   },
   {
     name: 'timeouts do not adapt to a slow host',
-    file: 'src/protocols/consensus/adaptive-timeout.js',
+    file: 'src/protocols/consensus/adaptive-timeout.ts',
     find: 'this.ms = Math.max(this.ms, Math.min(wantedMs, boundMs));',
     replace: '',
-    test: 'test/simulation/nodes/slow-host.test.js',
+    test: 'test/simulation/nodes/slow-host.test.ts',
     expects: 'throttling deposes a leader once at most',
   },
   {
     name: 'a leader goes on below a higher promise',
-    file: 'src/protocols/consensus/paxos-group.js',
-    find: `if (message.ballot > state.promised)
-            this.#stepDown(message.ballot);`,
+    file: 'src/protocols/consensus/paxos-group.ts',
+    find: 'if (message.ballot > state.promised) this.#stepDown(message.ballot);',
     replace: '',
-    test: 'test/protocols/consensus/restart-everywhere.test.js',
+    test: 'test/protocols/consensus/restart-everywhere.test.ts',
     expects: 'disks are quick: 1 killed at every step, nothing lost, all back at once',
   },
   {
     name: 'the sync of a batch is skipped',
-    file: 'src/storage/wal/log-writer.js',
-    find: `if (this.#mode === 'fdatasync')\n            this.#handle.sync();`,
+    file: 'src/storage/wal/log-writer.ts',
+    find: `if (this.#mode === 'fdatasync') this.#handle.sync();`,
     replace: '',
     test: powerCuts,
     expects: 'the same where every batch is written and then synced',
   },
   {
     name: 'a put is acknowledged before it is written',
-    file: 'src/store/core/commit/committer.js',
+    file: 'src/store/core/commit/committer.ts',
     find: `this.pending.add(at, index);
-        return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));`,
-    replace: `this.pending.add(at, index);
-        return Promise.resolve();`,
+    return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));`,
+    replace: 'this.pending.add(at, index); return Promise.resolve();',
     test: powerCuts,
     expects: 'a power cut at a call loses nothing acknowledged',
   },
   {
     name: 'a batch is proposed in pieces',
-    file: 'src/store/core/commit/committer.js',
+    file: 'src/store/core/commit/committer.ts',
     find: `return this.#waitWith(operations, bytes, number);
-        const index = this.#propose(operations, bytes, offset, number);`,
-    replace: `return this.#waitWith(operations, bytes, number);
-        let index = 0;
-        for (const operation of operations) {
-            const length = operation.type === 'put' ? operation.value.length : 0;
-            const piece = commandHeaderBytes + operationBytes(operation.key.length, length);
-            index = this.#propose([operation], piece, this.#log.reserve(piece));
-        }`,
+    const index = this.#propose(operations, bytes, offset, number);`,
+    replace:
+      "return this.#waitWith(operations, bytes, number); let index = 0; for (const operation of operations) { const length = operation.type === 'put' ? operation.value.length : 0; const piece = commandHeaderBytes + operationBytes(operation.key.length, length); index = this.#propose([operation], piece, this.#log.reserve(piece)); }",
     test: powerCuts,
     expects: 'a batch nearly as long as a segment',
   },
   {
     name: 'damage at the end of the log counts as a torn write',
-    file: 'src/storage/wal/recovery-table.js',
-    find: `[last, no, no, nonzero, no, data, 'unknown']`,
+    file: 'src/storage/wal/recovery-table.ts',
+    find: "[last,      no,     no,        nonzero, no,     data,      'unknown']",
     replace: `[last, no, no, nonzero, no, data, 'torn']`,
-    test: 'test/storage/wal/recovery-table.test.js',
+    test: 'test/storage/wal/recovery-table.test.ts',
     expects: 'nothing that may have been acknowledged is ever torn or the end',
   },
   {
     name: 'a log that was cut counts as one that ended',
-    file: 'src/storage/wal/recovery-table.js',
-    find: `[last, no, yes, anyRest, either, anything, 'unknown']`,
+    file: 'src/storage/wal/recovery-table.ts',
+    find: "[last,      no,     yes,       anyRest, either, anything,  'unknown']",
     replace: `[last, no, yes, anyRest, either, anything, 'torn']`,
-    test: 'test/storage/wal/recovery.test.js',
+    test: 'test/storage/wal/recovery.test.ts',
     expects: 'a file cut short is damage',
   },
   {
     name: 'the folder is not synced after a segment got its name',
-    file: 'src/storage/wal/log-writer.js',
+    file: 'src/storage/wal/log-writer.ts',
     find: `this.#store.syncNames();`,
     replace: '',
     test: powerCuts,
@@ -124,7 +116,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'names left by a killed process are not synced',
-    file: 'src/storage/wal/recovery.js',
+    file: 'src/storage/wal/recovery.ts',
     find: `deps.fileSystem.syncDirectory(logDirectory(deps.directory));`,
     replace: '',
     test: powerCuts,
@@ -132,7 +124,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the applied index is written in a batch of its own',
-    file: 'src/storage/state/apply/applier.js',
+    file: 'src/storage/state/apply/applier.ts',
     find: `gathering.batch.put(metaKey, meta);`,
     replace: `const own = this.#store.batch();
             own.put(metaKey, meta);
@@ -143,15 +135,15 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a command that finds the batch of the state full is skipped',
-    file: 'src/storage/state/apply/applier.js',
+    file: 'src/storage/state/apply/applier.ts',
     find: `if (!this.#hasRoom(memory, count, length))`,
     replace: `if (!this.#hasRoom(memory, count, length) && (this.#appendedIndex = index))`,
-    test: 'test/storage/state/apply/applier.test.js',
+    test: 'test/storage/state/apply/applier.test.ts',
     expects: 'a command that finds the batch full is applied when it comes again',
   },
   {
     name: 'the log is truncated beyond the older snapshot',
-    file: 'src/store/core/upkeep/checkpoint.js',
+    file: 'src/store/core/upkeep/checkpoint.ts',
     find: `this.#snapshots[kept - 1]?.index`,
     replace: `this.#snapshots[0]?.index`,
     test: damage,
@@ -159,58 +151,56 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a retired segment is used again without zeros',
-    file: 'src/storage/wal/segment-preallocator.js',
+    file: 'src/storage/wal/segment-preallocator.ts',
     find: `writeWhole(filling.handle, zeros, length, filling.offset);`,
     replace: `if (filling.handle.size() < filling.offset + length)
             writeWhole(filling.handle, zeros, length, filling.offset);`,
-    test: 'test/storage/wal/segment-store.test.js',
+    test: 'test/storage/wal/segment-store.test.ts',
     expects: 'a recycled segment is zero again before it is used',
   },
   {
     name: 'recovery skips a segment with a record that is not applied',
-    file: 'src/storage/wal/recovery-start.js',
+    file: 'src/storage/wal/recovery-start.ts',
     find: `index > applied.index ||`,
     replace: `index > applied.index + 2 ||`,
-    test: 'test/storage/wal/recovery-start.test.js',
+    test: 'test/storage/wal/recovery-start.test.ts',
     expects: 'the scan begins at the segment of the applied record',
   },
   {
     name: 'a segment that is reused during its check counts as damaged',
-    file: 'src/storage/wal/segment-check.js',
+    file: 'src/storage/wal/segment-check.ts',
     find: `return isGone() ? { kind: 'gone' } : check;`,
     replace: `return check;`,
-    test: 'test/storage/wal/segment-check.test.js',
+    test: 'test/storage/wal/segment-check.test.ts',
     expects: 'a segment that is retired and reused at any call of the check is gone',
   },
   {
     name: 'the history stays when the log is cut',
-    file: 'src/storage/wal/recovery.js',
-    find: `if (stop.end.kind === 'cut')
-        store.dropHistory();`,
+    file: 'src/storage/wal/recovery.ts',
+    find: "if (stop.end.kind === 'cut') store.dropHistory();",
     replace: '',
-    test: 'test/storage/wal/segment-history.test.js',
+    test: 'test/storage/wal/segment-history.test.ts',
     expects: 'a log that is cut or begins anew has no history',
   },
   {
     name: 'a compressed segment gets its name before it is synced',
-    file: 'src/storage/wal/preparation.js',
-    find: `if (isWhole)
-            target.sync();`,
+    file: 'src/storage/wal/preparation.ts',
+    find: 'if (isWhole) target.sync();',
     replace: '',
-    test: 'test/storage/wal/compressed-segment.test.js',
+    test: 'test/storage/wal/compressed-segment.test.ts',
     expects: 'a power cut at any call keeps every record, and the next open no copy',
   },
   {
     name: 'a retired segment is recycled before its new name is durable',
-    file: 'src/storage/wal/segment-history.js',
+    file: 'src/storage/wal/segment-history.ts',
     find: `changes.add({ kind: 'syncDirectory', path: folder });`,
     replace: '',
-    test: 'test/storage/wal/file-changes.test.js',
+    test: 'test/storage/wal/file-changes.test.ts',
     expects: 'a power cut loses nothing, however late the other threads are',
   },
   {
     name: 'room of the ring is used before the state has applied it',
-    file: 'src/storage/wal/ring.js',
+    file: 'src/storage/wal/ring.ts',
     find: `if (unitsBetween(this.#tail, this.#head) + skipped + needed > this.#units)`,
     replace: `if (needed > this.#units)`,
     test: memory,
@@ -218,18 +208,18 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read sees writes that are not acknowledged',
-    file: 'src/store/core/shard/store.js',
-    find: `getSync(key, version = this.#deps.log.committedIndex)`,
+    file: 'src/store/core/shard/store.ts',
+    find: 'getSync(key: Uint8Array, version = this.#deps.log.committedIndex)',
     replace: `getSync(key, version = this.#deps.log.proposedIndex)`,
     test: memory,
     expects: 'a read does not see a write before it is acknowledged',
   },
   {
     name: 'the chain between records is not looked at',
-    file: 'src/storage/wal/batch-checker.js',
+    file: 'src/storage/wal/batch-checker.ts',
     find: `if (words[word + (recordOffsets.chain >>> 2)] !== chain)`,
     replace: `if (chain === null)`,
-    test: 'test/storage/wal/batch-checker.test.js',
+    test: 'test/storage/wal/batch-checker.test.ts',
     expects: 'records in another order break the chain',
   },
   ...placeBugs,
@@ -238,51 +228,48 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...repairBugs,
   {
     name: 'a batch whose write failed is published as durable',
-    file: 'src/storage/wal/log-loop.js',
+    file: 'src/storage/wal/log-loop.ts',
     find: `this.fail();
-            throw error;`,
-    replace: `this.#publish(this.#published());
-            this.fail();
-            throw error;`,
+      throw error;`,
+    replace: 'this.#publish(this.#published()); this.fail(); throw error;',
     test: faults,
     expects: 'after a call failed with EIO',
   },
   {
     name: 'a snapshot is named before it is synced',
-    file: 'src/storage/wal/snapshot-writer.js',
+    file: 'src/storage/wal/snapshot-writer.ts',
     find: `file.sync();`,
     replace: '',
-    test: 'test/storage/wal/snapshot-writer.test.js',
+    test: 'test/storage/wal/snapshot-writer.test.ts',
     expects: 'a crash at any call leaves the old snapshot',
   },
   {
     name: 'a migration makes its next change before the last one is durable',
-    file: 'src/runtime/io/files/transfer.js',
+    file: 'src/runtime/io/files/transfer.ts',
     find: 'fileSystem.syncDirectory(dirname(path));',
     replace: '',
-    test: 'test/crash/migrations.test.js',
+    test: 'test/crash/migrations.test.ts',
     expects: 'after a power cut at any call',
   },
   {
     name: 'all copies of the superblock are written at once',
-    file: 'src/storage/wal/superblock.js',
-    find: `if (!create)
-            file.sync();`,
+    file: 'src/storage/wal/superblock.ts',
+    find: 'if (!create) file.sync();',
     replace: '',
-    test: 'test/storage/wal/superblock.test.js',
+    test: 'test/storage/wal/superblock.test.ts',
     expects: 'a crash at any step of a write',
   },
   {
     name: 'history is dropped while a snapshot reads it',
-    file: 'src/storage/state/apply/applier-history.js',
+    file: 'src/storage/state/apply/applier-history.ts',
     find: `const isKept = someVersionIn(live, version, until);`,
     replace: `const isKept = until < 0;`,
-    test: 'test/storage/state/apply/applier-history.test.js',
+    test: 'test/storage/state/apply/applier-history.test.ts',
     expects: 'history is kept only for the versions that snapshots read',
   },
   {
     name: 'the folder is not locked',
-    file: 'src/store/core/plain/open-store.js',
+    file: 'src/store/core/plain/open-store.ts',
     find: `undo.add(await backend.lock(directory).catch((error) => adviseSharing(error, options)));`,
     replace: '',
     test: memory,
@@ -290,103 +277,98 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a large value is acknowledged when it could just be read',
-    file: 'src/storage/blob/stripe-write.js',
+    file: 'src/storage/blob/stripe-write.ts',
     find: `const least = code.data + code.spare;
-        if (this.#durable >= least)`,
-    replace: `const least = code.data;
-        if (this.#durable >= least)`,
-    test: 'test/storage/blob/stripe-write.test.js',
+    if (this.#durable >= least)`,
+    replace: 'const least = code.data; if (this.#durable >= least)',
+    test: 'test/storage/blob/stripe-write.test.ts',
     expects: 'as many as there are data fragments are not enough',
   },
   {
     name: 'a fragment is believed by its own digest',
-    file: 'src/storage/device/judge-fragment.js',
+    file: 'src/storage/device/judge-fragment.ts',
     find: `if (header.digest !== expected.digest)`,
     replace: `if (header.digest === null)`,
-    test: 'test/storage/blob/blob-store.test.js',
+    test: 'test/storage/blob/blob-store.test.ts',
     expects: 'the digest of the manifest decides',
   },
   {
     name: 'the zeros behind a value are left out',
-    file: 'src/storage/blob/encode-stripes.js',
+    file: 'src/storage/blob/encode-stripes.ts',
     find: `padStripe(slab.bytes, stripe, bytes, stride);`,
     replace: '',
-    test: 'test/storage/blob/encode-stripes.test.js',
+    test: 'test/storage/blob/encode-stripes.test.ts',
     expects: 'what the memory held before does not show',
   },
   {
     name: 'memory is used again before the last device has read it',
-    file: 'src/storage/blob/stripe-write.js',
-    find: `if (this.#pending === 0)
-            this.#listener.answered(this);`,
-    replace: `const least = this.shape.code.data + this.shape.code.spare;
-        if (this.#durable === least || (this.#pending === 0 && this.#durable < least))
-            this.#listener.answered(this);`,
-    test: 'test/storage/blob/blob-writer.test.js',
+    file: 'src/storage/blob/stripe-write.ts',
+    find: 'if (this.#pending === 0) this.#listener.answered(this);',
+    replace:
+      'const least = this.shape.code.data + this.shape.code.spare; if (this.#durable === least || (this.#pending === 0 && this.#durable < least)) this.#listener.answered(this);',
+    test: 'test/storage/blob/blob-writer.test.ts',
     expects: 'memory is not used again while a device still reads it',
   },
   {
     name: 'the collector takes what is being written for garbage',
-    file: 'src/storage/blob/blob-store.js',
+    file: 'src/storage/blob/blob-store.ts',
     find: `if (blob >= this.#firstBlob || isNamed(blob))`,
     replace: `if (isNamed(blob))`,
-    test: 'test/storage/blob/blob-store.test.js',
+    test: 'test/storage/blob/blob-store.test.ts',
     expects: 'garbage is collected by proof',
   },
   {
     name: 'what a slow device writes for an abandoned value stays',
-    file: 'src/storage/blob/blob-writer.js',
-    find: `if (this.#state === 'failed' || this.#state === 'abandoned')
-            this.#deleteFragments();
-        this.#hasEnded`,
+    file: 'src/storage/blob/blob-writer.ts',
+    find: `if (this.#state === 'failed' || this.#state === 'abandoned') this.#deleteFragments();
+    this.#hasEnded`,
     replace: 'this.#hasEnded',
-    test: 'test/storage/blob/blob-writer.test.js',
+    test: 'test/storage/blob/blob-writer.test.ts',
     expects: 'what a slow device writes after the value failed',
   },
   {
     name: 'two fragments of a stripe share a device',
-    file: 'src/storage/blob/fragment-placement.js',
+    file: 'src/storage/blob/fragment-placement.ts',
     find: `zone[(start + round) % zone.length]`,
     replace: `zone[(start + (round >> 1)) % zone.length]`,
-    test: 'test/storage/blob/fragment-placement.test.js',
+    test: 'test/storage/blob/fragment-placement.test.ts',
     expects: 'fragments lie on distinct usable devices',
   },
   {
     name: 'an outdated copy of the data folder owns the devices',
-    file: 'src/storage/device/owner-verdict.js',
+    file: 'src/storage/device/owner-verdict.ts',
     find: `if (sequence > 0 && sequence < record.sequence)`,
     replace: `if (false)`,
-    test: 'test/storage/device/device-ownership.test.js',
+    test: 'test/storage/device/device-ownership.test.ts',
     expects: 'a rollback to a snapshot of the open store is refused',
   },
   {
     name: 'a copy beside its original owns the devices',
-    file: 'src/storage/device/owner-verdict.js',
+    file: 'src/storage/device/owner-verdict.ts',
     find: `if (isShared && usesDevice(files, owner, device, record))`,
     replace: `if (false)`,
-    test: 'test/storage/device/device-ownership.test.js',
+    test: 'test/storage/device/device-ownership.test.ts',
     expects: 'a snapshot beside its original is refused',
   },
   {
     name: 'a device gets its sequence before the table',
-    file: 'src/storage/device/device-ownership.js',
+    file: 'src/storage/device/device-ownership.ts',
     find: `if ((await table) !== null)`,
     replace: `if (false)`,
-    test: 'test/storage/device/device-ownership.test.js',
+    test: 'test/storage/device/device-ownership.test.ts',
     expects: 'no power cut in an open or a close locks the owner out',
   },
   {
     name: 'a group of fragments is acknowledged before it is synced',
-    file: 'src/storage/device/volume-writer.js',
-    find: `if (!isDirect)
-                handle.sync();`,
+    file: 'src/storage/device/volume-writer.ts',
+    find: 'if (!isDirect) handle.sync();',
     replace: '',
-    test: 'test/storage/device/volume-writer.test.js',
+    test: 'test/storage/device/volume-writer.test.ts',
     expects: 'a group is one write, durable when it returns',
   },
   {
     name: 'a fragment is acknowledged while its group is written',
-    file: 'src/storage/device/append-queue.js',
+    file: 'src/storage/device/append-queue.ts',
     find: `const written = await this.#deps.call.run('append', {`,
     replace: `for (const { done } of group.splice(0))
             done(null);
@@ -396,7 +378,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'copies are not read back before the volume is freed',
-    file: 'src/storage/device/volume-writer.js',
+    file: 'src/storage/device/volume-writer.ts',
     find: `this.#verifyCopies(memory, position, copies);`,
     replace: '',
     test: compaction,
@@ -404,7 +386,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'compaction frees a volume although a fragment in it was not copied',
-    file: 'src/storage/device/compaction.js',
+    file: 'src/storage/device/compaction.ts',
     find: `if (volume.isSealed && volume.fragments === 0)`,
     replace: `const { device, index, book } = this.#deps;
             const left = index.rowsOf(device, volume.number);
@@ -419,7 +401,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'compaction leaves out the newest fragment of a volume',
-    file: 'src/storage/device/compaction.js',
+    file: 'src/storage/device/compaction.ts',
     find: `const rows = index.rowsOf(device, volume.number);`,
     replace: `const all = index.rowsOf(device, volume.number);
         const rows = all.slice(0, -listRowWords);
@@ -431,129 +413,129 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the volume that a fragment was written to is not compared',
-    file: 'src/storage/device/volume-scan.js',
+    file: 'src/storage/device/volume-scan.ts',
     find: `|| decoded.header.volume !== deps.number`,
     replace: '',
-    test: 'test/storage/device/volume-scan.test.js',
+    test: 'test/storage/device/volume-scan.test.ts',
     expects: 'fragments of another volume or cluster do not count',
   },
   {
     name: 'an index is kept while its volume is written again',
-    file: 'src/storage/device/append-queue.js',
+    file: 'src/storage/device/append-queue.ts',
     find: `this.#isIndexed = true;`,
     replace: `this.#isIndexed = false;`,
-    test: 'test/storage/device/append-queue.test.js',
+    test: 'test/storage/device/append-queue.test.ts',
     expects: 'the index of a volume goes before the volume is written again',
   },
   {
     name: 'a volume is written again after a write to it failed',
-    file: 'src/storage/device/append-queue.js',
+    file: 'src/storage/device/append-queue.ts',
     find: `const volume = book.seal();`,
     replace: `const volume = book.current;`,
-    test: 'test/storage/device/append-queue.test.js',
+    test: 'test/storage/device/append-queue.test.ts',
     expects: 'a failed write is told to its group, seals the volume',
   },
   {
     name: 'a write to a file that lost its name counts',
-    file: 'src/storage/device/volume-writer.js',
+    file: 'src/storage/device/volume-writer.ts',
     find: `if (!handle.isNamed())`,
     replace: `if (handle === null)`,
-    test: 'test/storage/device/volume-writer.test.js',
+    test: 'test/storage/device/volume-writer.test.ts',
     expects: 'a write to a file whose name was removed meanwhile is no write',
   },
   {
     name: 'a fragment is believed for its name, whatever its digest',
-    file: 'src/storage/device/judge-fragment.js',
+    file: 'src/storage/device/judge-fragment.ts',
     find: `if (header.digest !== expected.digest) {`,
     replace: `if (header.digest !== expected.digest && header.stripe < 0) {`,
-    test: 'test/storage/device/fragment-reader.test.js',
+    test: 'test/storage/device/fragment-reader.test.ts',
     expects: 'something else that is sound is absence, not damage',
   },
   {
     name: 'repair lets go of the old copy before the new one was read back',
-    file: 'src/storage/blob/blob-repair.js',
+    file: 'src/storage/blob/blob-repair.ts',
     find: `const defect = await value.verify(name, staying);`,
     replace: `await Promise.all(surplus.map((copy) => value.drop(name, copy)));
         const defect = await value.verify(name, staying);`,
-    test: 'test/storage/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.ts',
     expects: 'the old copy stays when the new one does not read back',
   },
   {
     name: 'what was rebuilt is not compared with the manifest',
-    file: 'src/storage/blob/rebuild-stripes.js',
+    file: 'src/storage/blob/rebuild-stripes.ts',
     find: `if (digest !== digests[number])`,
     replace: `if (digest === undefined)`,
-    test: 'test/storage/blob/rebuild-stripes.test.js',
+    test: 'test/storage/blob/rebuild-stripes.test.ts',
     expects: 'what does not come out as the manifest names it is refused',
   },
   {
     name: 'fragments on a failed device count as being there',
-    file: 'src/storage/blob/device-fragment-hosts.js',
+    file: 'src/storage/blob/device-fragment-hosts.ts',
     find: `device === undefined || device.state === 'failed'`,
     replace: `device === undefined`,
-    test: 'test/storage/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.ts',
     expects: 'a device that is rebuilding comes first, then the emptiest; a failed one never',
   },
   {
     name: 'a missing device counts as healthy',
-    file: 'src/storage/blob/shard-health-report.js',
+    file: 'src/storage/blob/shard-health-report.ts',
     find: `facts.spares.length === 0 && !facts.isDeviceUnhealthy`,
     replace: `facts.spares.length === 0`,
-    test: 'test/crash/repair-troubles.test.js',
+    test: 'test/crash/repair-troubles.test.ts',
     expects: 'a device that fails while nothing is stored is not healthy',
   },
   {
     name: 'those with the most redundancy are repaired first',
-    file: 'src/storage/blob/repair-queue.js',
+    file: 'src/storage/blob/repair-queue.ts',
     find: `return a.rank - b.rank;`,
     replace: `return b.rank - a.rank;`,
-    test: 'test/storage/blob/repair-queue.test.js',
+    test: 'test/storage/blob/repair-queue.test.ts',
     expects: 'what can lose least is first',
   },
   {
     name: 'a failed device is let go when a spare takes its place',
-    file: 'src/storage/blob/hot-spare.js',
+    file: 'src/storage/blob/hot-spare.ts',
     find: `devices.setRole(spare.number, 'active');`,
     replace: `void devices.removeDevice(number);
         devices.setRole(spare.number, 'active');`,
-    test: 'test/crash/repair-troubles.test.js',
+    test: 'test/crash/repair-troubles.test.ts',
     expects: 'devices that were away and come back lose nothing',
   },
   {
     name: 'a survey that failed leaves what was known before',
-    file: 'src/storage/blob/shard-repair.js',
-    find: `            this.#counts = null;`,
+    file: 'src/storage/blob/shard-repair.ts',
+    find: 'this.#counts = null;',
     replace: '',
-    test: 'test/crash/repair-troubles.test.js',
+    test: 'test/crash/repair-troubles.test.ts',
     expects: 'a catalog that fails with',
   },
   {
     name: 'a copy too many goes before the one that stays was read',
-    file: 'src/storage/blob/blob-repair.js',
+    file: 'src/storage/blob/blob-repair.ts',
     find: `if (defect !== null) {`,
     replace: `if (defect !== null && kept === null) {`,
-    test: 'test/storage/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.ts',
     expects: 'when the copy that stays does not read, none is deleted',
   },
   {
     name: 'a fragment that was moved while it was read counts as damaged',
-    file: 'src/storage/blob/device-fragment-hosts.js',
+    file: 'src/storage/blob/device-fragment-hosts.ts',
     find: `return path === read?.path && offset === read.offset;`,
     replace: `return path !== null && offset >= 0;`,
-    test: 'test/storage/blob/blob-repair.test.js',
+    test: 'test/storage/blob/blob-repair.test.ts',
     expects: 'a fragment that was moved or deleted while it was read is no damage',
   },
   {
     name: 'a scrub gives every stripe of a step the findings of the first',
-    file: 'src/storage/blob/scrub-stripe.js',
+    file: 'src/storage/blob/scrub-stripe.ts',
     find: `checks.splice(0, fragments.length)`,
     replace: `checks.slice(0, fragments.length)`,
-    test: 'test/storage/blob/scrub-batches.test.js',
+    test: 'test/storage/blob/scrub-batches.test.ts',
     expects: 'a scrub repairs every value of its batches, and counts each once',
   },
   {
     name: 'a read sees what is not committed yet',
-    file: 'src/store/core/shard/store.js',
+    file: 'src/store/core/shard/store.ts',
     find: 'this.reader.getString(key, version)',
     replace: 'this.reader.getString(key, version + 1000)',
     test: clientKills,
@@ -561,25 +543,25 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a node without its files is the member that it was',
-    file: 'src/cluster/member/directory/directory-leader.js',
+    file: 'src/cluster/member/directory/directory-leader.ts',
     find: 'Math.max(...used) + 1',
     replace: 'Math.max(...used)',
-    test: 'test/cluster/member/directory/directory-leader.test.js',
+    test: 'test/cluster/member/directory/directory-leader.test.ts',
     expects: 'an empty folder joins as the member at its address',
   },
   {
     name: 'a synchronous read lags behind what is committed',
-    file: 'src/store/core/shard/store.js',
-    find: `getSync(key, version = this.#deps.log.committedIndex) {`,
+    file: 'src/store/core/shard/store.ts',
+    find: 'getSync(key: Uint8Array, version = this.#deps.log.committedIndex): Buffer | undefined {',
     replace: `getSync(key, version = Math.max(0, this.#deps.log.committedIndex - 3)) {`,
     test: clientKills,
     expects: 'clients over',
   },
   {
     name: 'a write is acknowledged before the log has it',
-    file: 'src/store/core/commit/committer.js',
+    file: 'src/store/core/commit/committer.ts',
     find: `return this.#waitWith(operations, bytes, number);
-        const index = this.#propose(operations, bytes, offset, number);`,
+    const index = this.#propose(operations, bytes, offset, number);`,
     replace: `return this.#waitWith(operations, bytes, number);
         const index = this.#propose(operations, bytes, offset, number);
         if (operations.length === 1) return Promise.resolve();`,
@@ -588,97 +570,94 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a new leader serves before its state has all that is committed',
-    file: 'src/cluster/replica/shard/open-replica.js',
+    file: 'src/cluster/replica/shard/open-replica.ts',
     find: 'await state.client.tryToApply(committedIndex);',
     replace: 'true;',
-    test: 'test/cluster/replica/repair/state-failures.test.js',
+    test: 'test/cluster/replica/repair/state-failures.test.ts',
     expects: 'a new leader serves only when',
   },
   {
     name: 'a new leader forgets the gate of a restore',
-    file: 'src/cluster/replica/shard/shard-territory.js',
+    file: 'src/cluster/replica/shard/shard-territory.ts',
     find: 'committer.restoreGates = gates;',
     replace: 'committer.restoreGates = new Set();',
-    test: 'test/store/backup/fill-store.test.js',
+    test: 'test/store/backup/fill-store.test.ts',
     expects: 'a restore undoes no write',
   },
   {
     name: 'a deposed leader keeps in its ring what was not committed',
-    file: 'src/cluster/replica/apply/shard-log.js',
+    file: 'src/cluster/replica/apply/shard-log.ts',
     find: 'this.#ring.rewind(this.#committedPosition);',
     replace: '',
-    test: 'test/cluster/replica/apply/shard-log.test.js',
+    test: 'test/cluster/replica/apply/shard-log.test.ts',
     expects: 'lost leadership takes the ring back',
   },
   {
     name: 'a write that is in the log is written again',
-    file: 'src/cluster/replica/shard/write-sessions.js',
-    find: `if (sequence <= attached.sequence)
-            return attached.written;
-        if (after !== attached.sequence)`,
+    file: 'src/cluster/replica/shard/write-sessions.ts',
+    find: `if (sequence <= attached.sequence) return attached.written;
+    if (after !== attached.sequence)`,
     replace: `if (after > attached.sequence)`,
-    test: 'test/cluster/replica/shard/write-sessions.test.js',
+    test: 'test/cluster/replica/shard/write-sessions.test.ts',
     expects: 'a number that is in the log is answered with it',
   },
   {
     name: 'a write is applied twice after a change of leaders',
-    file: 'src/cluster/replica/shard/write-sessions.js',
+    file: 'src/cluster/replica/shard/write-sessions.ts',
     find: `const session = this.#table.get(client);
-        if`,
-    replace: `const known = this.#table.get(client);
-        const session = known && { sequence: 0 };
-        if`,
-    test: 'test/cluster/replica/service/replica-service.test.js',
+    if`,
+    replace: 'const known = this.#table.get(client); const session = known && { sequence: 0 }; if',
+    test: 'test/cluster/replica/service/replica-service.test.ts',
     expects: 'a session goes on at the next leader, which knows what was written',
   },
   {
     name: 'a replica serves a state that a quorum does not have',
-    file: 'src/cluster/replica/host/shard-host.js',
+    file: 'src/cluster/replica/host/shard-host.ts',
     find: `this.#failure.diverged(index);
-        this.#stopServing();`,
+    this.#stopServing();`,
     replace: '',
-    test: 'test/cluster/replica/apply/replica-snapshots.test.js',
+    test: 'test/cluster/replica/apply/replica-snapshots.test.ts',
     expects: 'a record that LevelDB lost is back',
   },
   {
     name: 'replicas are compared by a scan alone',
-    file: 'src/storage/state/range-digest.js',
+    file: 'src/storage/state/range-digest.ts',
     find: 'isMisread ||= differs;',
     replace: '',
-    test: 'test/cluster/member/compare/replica-comparisons.test.js',
+    test: 'test/cluster/member/compare/replica-comparisons.test.ts',
     expects: 'a get that gives an older value',
   },
   {
     name: 'a replica is rebuilt from another that is wrong, too',
-    file: 'src/cluster/member/compare/comparison-pass.js',
+    file: 'src/cluster/member/compare/comparison-pass.ts',
     find: 'spare < 0 ? [] :',
     replace: 'false ? [] :',
-    test: 'test/cluster/member/compare/replica-comparisons.test.js',
+    test: 'test/cluster/member/compare/replica-comparisons.test.ts',
     expects: 'two nodes that are wrong at different keys',
   },
   {
     name: 'a replica that was not compared counts as equal',
-    file: 'src/cluster/member/compare/comparison-pass.js',
+    file: 'src/cluster/member/compare/comparison-pass.ts',
     find: 'uncompared.length > 0 ?',
     replace: 'false ?',
-    test: 'test/cluster/member/compare/replica-comparisons.test.js',
+    test: 'test/cluster/member/compare/replica-comparisons.test.ts',
     expects: 'a node that is down is not called equal',
   },
   {
     name: 'reads do not ask whether the leader leads still',
-    file: 'src/cluster/replica/service/replica-service.js',
+    file: 'src/cluster/replica/service/replica-service.ts',
     find: `await replica.confirm();
-            if (!replica.barriers.isCommitting(`,
+      if (!replica.barriers.isCommitting(`,
     replace: 'if (!replica.barriers.isCommitting(',
-    test: 'test/cluster/replica/service/replica-service.test.js',
+    test: 'test/cluster/replica/service/replica-service.test.ts',
     expects: 'a read asks the leader whether it leads still',
   },
   {
     name: 'a cursor goes on behind the entries of a failed read',
-    file: 'src/store/scans/pinned-cursor.js',
+    file: 'src/store/scans/pinned-cursor.ts',
     find: 'this.#failure = { error };',
     replace: '',
-    test: 'test/store/scans/pinned-cursor.test.js',
+    test: 'test/store/scans/pinned-cursor.test.ts',
     expects: 'of a shard fails, and so do all reads until a seek',
   },
 ];

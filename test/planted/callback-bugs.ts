@@ -1,11 +1,11 @@
 /** Bugs in the calls beside `tx`, in async contexts, and in the order of updates. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const scopes = 'src/api/level/callback-scopes.js';
-const compared = 'src/api/level/compared-reads.js';
+const scopes = 'src/api/level/callback-scopes.ts';
+const compared = 'src/api/level/compared-reads.ts';
 
 function promise(expects: string) {
-  return { test: 'test/promises/plain.test.js', filter: expects, expects };
+  return { test: 'test/promises/plain.test.ts', filter: expects, expects };
 }
 
 export const callbackBugs: readonly PlantedBug[] = [
@@ -39,28 +39,28 @@ export const callbackBugs: readonly PlantedBug[] = [
   },
   {
     name: 'context: a repeated callback has the context of the first transaction of its tick',
-    file: 'src/api/database/run-transaction.js',
+    file: 'src/api/database/run-transaction.ts',
     find: 'this.#caller.runInAsyncScope(this.#run, this, attempt)',
     replace: 'this.#run(attempt)',
     ...promise('async context: callbacks of transactions'),
   },
   {
     name: 'context: a call that waits for the open has the context of the opener',
-    file: 'src/api/level/store-level.js',
+    file: 'src/api/level/store-level.ts',
     find: 'deferAsync(inCallerContext(call)',
     replace: 'deferAsync(call',
     ...promise('async context: calls that wait for the open of the database'),
   },
   {
     name: 'update: it overtakes an earlier call of its key',
-    file: 'src/api/database/update-groups.js',
+    file: 'src/api/database/update-groups.ts',
     find: 'scope: [key]',
     replace: 'scope: []',
     ...promise('transactions: an update keeps its place'),
   },
   {
     name: 'update: its commit replaces a later stream',
-    file: 'src/store/writes/streamed-values.js',
+    file: 'src/store/writes/streamed-values.ts',
     find: '!value.isBehindCommit',
     replace: 'true',
     ...promise('transactions: an update does not replace a stream'),

@@ -1,9 +1,9 @@
 /** Bugs that `themis chaos` must find in a cluster of processes, each by a scenario of its own. */
 
-import type { ChaosReport } from '../../src/tools/chaos/index.js';
-import { repeatedCommand } from './command-bugs.js';
-import { forgottenSession } from './outcome-bugs.js';
-import type { Edit, Plantation } from './run-planted.js';
+import type { ChaosReport } from '../../src/tools/chaos/index.ts';
+import { repeatedCommand } from './command-bugs.ts';
+import { forgottenSession } from './outcome-bugs.ts';
+import type { Edit, Plantation } from './run-planted.ts';
 
 export interface ChaosBug extends Edit {
   readonly name: string;
@@ -16,7 +16,7 @@ export interface ChaosBug extends Edit {
 const durability: readonly ChaosBug[] = [
   {
     name: 'chaos: a read waits for a hung device',
-    file: 'src/cluster/replica/values/stripe-gathering.js',
+    file: 'src/cluster/replica/values/stripe-gathering.ts',
     find: 'late.add(node);',
     replace: ';',
     words: 'disk-unreadable --workloads registers',
@@ -24,7 +24,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: each repeated join replaces its node again',
-    file: 'src/cluster/member/directory/directory-leader.js',
+    file: 'src/cluster/member/directory/directory-leader.ts',
     find: 'node.joinId === joinId',
     replace: 'false',
     words: 'disk-slow-join --workloads registers',
@@ -32,7 +32,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: an increment replaces the expiry of its counter',
-    file: 'src/store/writes/increment.js',
+    file: 'src/store/writes/increment.ts',
     find: 'addsExpiry && storedExpiresMs === undefined',
     replace: 'addsExpiry',
     words: 'no-faults --workloads counters',
@@ -40,7 +40,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a leader commits alone',
-    file: 'src/protocols/consensus/leadership.js',
+    file: 'src/protocols/consensus/leadership.ts',
     find: 'index = reachedBy(quorumOf(membership),',
     replace: 'index = reachedBy(quorumOf(membership) - 1,',
     words: 'leader-partitioned --workloads registers',
@@ -48,7 +48,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a client takes a write for done that the next leader lacks',
-    file: 'src/cluster/router/routes/session-writer.js',
+    file: 'src/cluster/router/routes/session-writer.ts',
     find: 'if (write.sequence !== 0 && write.sequence <= newest)',
     replace: 'if (write.sequence !== 0 && write.sequence <= newest + 1)',
     words: 'leader-isolated --workloads registers',
@@ -74,7 +74,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a split leaves the last writes behind',
-    file: 'src/cluster/member/directory/slot-mover.js',
+    file: 'src/cluster/member/directory/slot-mover.ts',
     find: 'await this.#copyRest(from, to, slots, { upTo, last });',
     replace: '',
     words: 'shard-split --workloads registers',
@@ -82,7 +82,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a delete is acknowledged and never sent',
-    file: 'src/api/level/store-calls.js',
+    file: 'src/api/level/store-calls.ts',
     find: 'store.delete(key)',
     replace: 'Promise.resolve()',
     words: 'no-faults',
@@ -90,7 +90,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: the log of a node acknowledges writes that it has not synced',
-    file: 'src/cluster/replica/open-cluster-node.js',
+    file: 'src/cluster/replica/open-cluster-node.ts',
     find: `options.syncMode === 'auto' ? 'direct'`,
     replace: `options.syncMode === 'auto' ? 'buffered'`,
     words: 'power-cut',
@@ -98,7 +98,7 @@ const durability: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a follower answers before its sync',
-    file: 'src/protocols/consensus/acceptor.js',
+    file: 'src/protocols/consensus/acceptor.ts',
     find: 'Math.min(this.#matched, state.durableIndex)',
     replace: 'this.#matched',
     words: 'power-cut',
@@ -109,7 +109,7 @@ const durability: readonly ChaosBug[] = [
 const transactions: readonly ChaosBug[] = [
   {
     name: 'chaos: a silent witness counts as a vote',
-    file: 'src/cluster/router/reads/witnessed-reads.js',
+    file: 'src/cluster/router/reads/witnessed-reads.ts',
     find: 'if (voter === undefined || answer === null)',
     replace: 'if (answer === null) return true; if (voter === undefined)',
     words: 'deposed-leader-read --workloads registers',
@@ -117,15 +117,15 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: an increment passes the lock of a prepared transaction',
-    file: 'src/protocols/transaction/common/key-locks.js',
-    find: 'get areHeld() {',
+    file: 'src/protocols/transaction/common/key-locks.ts',
+    find: 'get areHeld(): boolean {',
     replace: 'get areHeld() { return false;',
     words: 'delay --workloads counters --protocol two-phase',
     checks: ['counters'],
   },
   {
     name: 'chaos: a transaction whose answer was lost runs again',
-    file: 'src/cluster/router/transactions/commit-outcome.js',
+    file: 'src/cluster/router/transactions/commit-outcome.ts',
     find: 'return outcome.failure;',
     replace: 'return outcome.failure ?? notWritten(error);',
     words: 'connection-resets --workloads counters',
@@ -133,15 +133,15 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a commit validates nothing that it read',
-    file: 'src/protocols/transaction/common/recent-writes.js',
-    find: 'isUnchanged(version, { keys, spans }) {',
+    file: 'src/protocols/transaction/common/recent-writes.ts',
+    find: 'isUnchanged(version: number, { keys, spans }: Reads): boolean {',
     replace: 'isUnchanged(version, { keys, spans }) { return true;',
     words: 'delay --workloads lists --protocol two-phase',
     checks: ['lists'],
   },
   {
     name: 'chaos: a commit validates only the ranges that it read',
-    file: 'src/protocols/transaction/common/recent-writes.js',
+    file: 'src/protocols/transaction/common/recent-writes.ts',
     find: '(this.#newest.get(name) ?? 0) > version',
     replace: 'false',
     words: 'delay --workloads bank --protocol two-phase',
@@ -149,7 +149,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a compensation has no effect',
-    file: 'src/protocols/saga/coordinator.js',
+    file: 'src/protocols/saga/coordinator.ts',
     find: `if (kind === 'undone' && before === undefined)`,
     replace: `if (kind === 'undone')`,
     words: 'no-faults',
@@ -157,7 +157,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a leader reads without confirming that it leads',
-    file: 'src/cluster/replica/shard/open-replica.js',
+    file: 'src/cluster/replica/shard/open-replica.ts',
     find: 'driver.readIndex(group).then(resolve, reject);',
     replace: 'resolve(this.log.committedIndex);',
     words: 'deposed-leader-read',
@@ -165,7 +165,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a plain put ignores locks',
-    file: 'src/store/core/commit/committer.js',
+    file: 'src/store/core/commit/committer.ts',
     find: 'this.#parked.mustWait(operations, number?.client)',
     replace: 'false',
     words: 'no-faults',
@@ -173,7 +173,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a new leader aborts a prepared part, whatever was decided',
-    file: 'src/protocols/transaction/participant/orphans.js',
+    file: 'src/protocols/transaction/participant/orphans.ts',
     find: `isCommitted: must(answers[at], 'each has an answer')`,
     replace: 'isCommitted: false',
     words: 'leader-kill-in-commit --protocol two-phase',
@@ -181,7 +181,7 @@ const transactions: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a new leader commits a transaction that one shard has not logged',
-    file: 'src/protocols/transaction/participant/orphans.js',
+    file: 'src/protocols/transaction/participant/orphans.ts',
     find: 'isCommitted: !missing.has(transaction)',
     replace: 'isCommitted: true',
     words: 'sole-leader-kill-in-commit --workloads commits --seconds 5',
@@ -192,7 +192,7 @@ const transactions: readonly ChaosBug[] = [
 const leases: readonly ChaosBug[] = [
   {
     name: 'chaos: a holder counts on its lease for too long',
-    file: 'src/protocols/leases/acquire.js',
+    file: 'src/protocols/leases/acquire.ts',
     find: 'ttlMs * (1 - limits.leaseMarginPercent / 100)',
     replace: 'ttlMs * 10',
     words: 'lease-holder-stop',
@@ -200,7 +200,7 @@ const leases: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a lease is checked before a commit, and not by it',
-    file: 'src/protocols/leases/fenced-write.js',
+    file: 'src/protocols/leases/fenced-write.ts',
     find: 'await attempt.get(fenceKeyOf(fence.name))',
     replace: 'fenceValueOf(fence.token)',
     words: 'lease-holder-stop --protocol two-phase',
@@ -208,7 +208,7 @@ const leases: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a new leader takes the lease of the former one for expired',
-    file: 'src/protocols/leases/lease-arbiter.js',
+    file: 'src/protocols/leases/lease-arbiter.ts',
     find: 'ageMs = nowMs - term.sinceMs;',
     replace: 'ageMs = nowMs;',
     words: 'lease-leader-kill',
@@ -216,7 +216,7 @@ const leases: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a delete ignores its lease',
-    file: 'src/api/level/conditional-writes.js',
+    file: 'src/api/level/conditional-writes.ts',
     find: 'this.write = write;',
     replace: `this.write = write.operations.some(({ type }) => type === 'put') ? write : { ...write, fences: [] };`,
     words: 'no-faults',
@@ -227,7 +227,7 @@ const leases: readonly ChaosBug[] = [
 const watch: readonly ChaosBug[] = [
   {
     name: 'chaos: a watch gets a change twice',
-    file: 'src/store/watch/subscription.js',
+    file: 'src/store/watch/subscription.ts',
     find: 'changes: [change]',
     replace: 'changes: [change, change]',
     words: 'no-faults',
@@ -235,7 +235,7 @@ const watch: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a watch since a snapshot begins at its call',
-    file: 'src/cluster/router/watch/routed-changes.js',
+    file: 'src/cluster/router/watch/routed-changes.ts',
     find: 'return this.#startAt(snapshot, listeners);',
     replace: ';',
     words: 'no-faults',
@@ -243,7 +243,7 @@ const watch: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a watch gets no deletions',
-    file: 'src/store/watch/change-page.js',
+    file: 'src/store/watch/change-page.ts',
     find: `yield { kind: 'delete', key };`,
     replace: '',
     words: 'no-faults',
@@ -254,7 +254,7 @@ const watch: readonly ChaosBug[] = [
 const expiry: readonly ChaosBug[] = [
   {
     name: 'chaos: a scan finds an expired value until it is deleted',
-    file: 'src/storage/state/read/versioned-reader.js',
+    file: 'src/storage/state/read/versioned-reader.ts',
     find: 'expiresMs !== 0 && this.#isOver(key, expiresMs, wallMs());',
     replace: 'false;',
     words: 'no-faults',
@@ -262,7 +262,7 @@ const expiry: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a transaction reads an expired value',
-    file: 'src/protocols/transaction/remote-reads.js',
+    file: 'src/protocols/transaction/remote-reads.ts',
     find: 'if (expiresMs === 0)',
     replace: 'if (expiresMs <= wallMs)',
     words: 'no-faults',
@@ -270,7 +270,7 @@ const expiry: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a commit overlooks the expiry of a value that it read',
-    file: 'src/protocols/transaction/remote-validation.js',
+    file: 'src/protocols/transaction/remote-validation.ts',
     find: 'expiresMs !== undefined && expiresMs <= shard.wallMs',
     replace: 'false',
     words: 'no-faults',
@@ -278,7 +278,7 @@ const expiry: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: an update drops the time of its value',
-    file: 'src/api/database/transaction.js',
+    file: 'src/api/database/transaction.ts',
     find: '{ ...options, expiresMs: kept }',
     replace: 'options',
     words: 'no-faults',
@@ -289,7 +289,7 @@ const expiry: readonly ChaosBug[] = [
 const replicas: readonly ChaosBug[] = [
   {
     name: 'chaos: a follower skips long commands',
-    file: 'src/cluster/replica/apply/shard-log.js',
+    file: 'src/cluster/replica/apply/shard-log.ts',
     find: 'const isCommand = kind === entryKinds.command;',
     replace: 'const isCommand = kind === entryKinds.command && payload.length < 65536;',
     words: 'no-faults',
@@ -300,7 +300,7 @@ const replicas: readonly ChaosBug[] = [
 const shapes: readonly ChaosBug[] = [
   {
     name: 'chaos: a long TTL is cut to 31 bits',
-    file: 'src/store/writes/time-to-live.js',
+    file: 'src/store/writes/time-to-live.ts',
     find: 'clock.wallMs() + ttlMs',
     replace: 'clock.wallMs() + Math.min(ttlMs, 2 ** 31)',
     words: 'no-faults',
@@ -308,7 +308,7 @@ const shapes: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a long batch loses its later expiries on the wire',
-    file: 'src/network/session/calls/codecs.js',
+    file: 'src/network/session/calls/codecs.ts',
     find: "{ type: 'put', key, value, expiresMs }",
     replace: "{ type: 'put', key, value, expiresMs: all.length < 8 ? expiresMs : undefined }",
     words: 'no-faults',
@@ -319,7 +319,7 @@ const shapes: readonly ChaosBug[] = [
 const collections: readonly ChaosBug[] = [
   {
     name: 'chaos: a replaced record keeps its old index entries',
-    file: 'src/modules/collection/writes.js',
+    file: 'src/modules/collection/writes.ts',
     find: 'if (isOwn)',
     replace: 'if (isOwn && index.unique)',
     words: 'no-faults',
@@ -327,7 +327,7 @@ const collections: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a unique index overlooks the stored holder',
-    file: 'src/modules/collection/writes.js',
+    file: 'src/modules/collection/writes.ts',
     find: 'const stored = holders.get(name);',
     replace: 'const stored = undefined;',
     words: 'no-faults',
@@ -335,7 +335,7 @@ const collections: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: an update of a record drops its expiry',
-    file: 'src/modules/collection/record-calls.js',
+    file: 'src/modules/collection/record-calls.ts',
     find: '{ ...terms, expiresMs: tx[readExpiry](key) }',
     replace: 'terms',
     words: 'no-faults',
@@ -343,7 +343,7 @@ const collections: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: the build of an index drops the expiries',
-    file: 'src/modules/collection/writes.js',
+    file: 'src/modules/collection/writes.ts',
     find: 'key: one.key, value, expiresMs }',
     replace: 'key: one.key, value }',
     words: 'no-faults',
@@ -354,7 +354,7 @@ const collections: readonly ChaosBug[] = [
 const queue: readonly ChaosBug[] = [
   {
     name: 'chaos: a claim expires at once',
-    file: 'src/modules/queue/job-table.js',
+    file: 'src/modules/queue/job-table.ts',
     find: "['run', nowMs + policy.claimMs, serial, id]",
     replace: "['run', nowMs, serial, id]",
     words: 'no-faults',
@@ -362,7 +362,7 @@ const queue: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a job that has failed once is dropped',
-    file: 'src/modules/queue/job-table.js',
+    file: 'src/modules/queue/job-table.ts',
     find: 'return write({ ...delayed,',
     replace: 'return write(old.priority > 0 ? undefined : { ...delayed,',
     words: 'no-faults',
@@ -370,7 +370,7 @@ const queue: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: an ended job leaves its data behind',
-    file: 'src/modules/queue/job-store.js',
+    file: 'src/modules/queue/job-store.ts',
     find: 'writes.push({ level: data, key: [id] });',
     replace: ';',
     words: 'no-faults',
@@ -381,7 +381,7 @@ const queue: readonly ChaosBug[] = [
 const windows: readonly ChaosBug[] = [
   {
     name: 'chaos: a resumed split keeps the keys that were deleted meanwhile',
-    file: 'src/cluster/member/directory/slot-mover.js',
+    file: 'src/cluster/member/directory/slot-mover.ts',
     find: 'for (const [key] of former.values())',
     replace: 'for (const [key] of [])',
     words: 'split-held',
@@ -389,7 +389,7 @@ const windows: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a resumed split overlooks a changed expiry',
-    file: 'src/cluster/member/directory/slot-mover.js',
+    file: 'src/cluster/member/directory/slot-mover.ts',
     find: 'blobA !== blobB || aMs !== bMs',
     replace: 'blobA !== blobB',
     words: 'split-held',
@@ -397,7 +397,7 @@ const windows: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a split does not wait for open commits',
-    file: 'src/cluster/replica/shard/shard-territory.js',
+    file: 'src/cluster/replica/shard/shard-territory.ts',
     find: 'while (!this.#isQuiet)',
     replace: 'while (false)',
     words: 'split-in-commit',
@@ -405,7 +405,7 @@ const windows: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: two of four voters are a quorum',
-    file: 'src/protocols/consensus/membership.js',
+    file: 'src/protocols/consensus/membership.ts',
     find: 'Math.floor(voters / 2) + 1',
     replace: 'Math.ceil(voters / 2)',
     words: 'member-change-held',
@@ -413,7 +413,7 @@ const windows: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a learner counts for a commit',
-    file: 'src/protocols/consensus/leadership.js',
+    file: 'src/protocols/consensus/leadership.ts',
     find: 'index = reachedBy(quorumOf(membership), membership,',
     replace:
       "index = reachedBy(quorumOf(membership), { members: membership.members.map((one) => ({ ...one, role: 'voter' })) },",
@@ -422,7 +422,7 @@ const windows: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a new leader restores prepared parts without their locks',
-    file: 'src/protocols/transaction/participant/participant.js',
+    file: 'src/protocols/transaction/participant/participant.ts',
     find: 'locks.restore({ writes, reads })',
     replace: 'locks.restore({ writes: [], reads: { keys: [], spans: [] } })',
     words: 'commit-held --protocol two-phase',
@@ -434,7 +434,7 @@ const windows: readonly ChaosBug[] = [
 function withoutReadShard(condition: string): Edit {
   const find = '!isEmpty && !written.has(number)';
   return {
-    file: 'src/protocols/transaction/versioned-attempt.js',
+    file: 'src/protocols/transaction/versioned-attempt.ts',
     find,
     replace: `${find} && !(${condition})`,
   };
@@ -451,7 +451,7 @@ const readShards: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a commit in one round does not validate a shard that it only read',
-    file: 'src/cluster/router/transactions/one-round-commit.js',
+    file: 'src/cluster/router/transactions/one-round-commit.ts',
     find: 'unchangedCheck(shard, reads)();',
     replace: 'if (operations.length > 0) unchangedCheck(shard, reads)();',
     words: 'no-faults --workloads skew',
@@ -465,7 +465,7 @@ const readShards: readonly ChaosBug[] = [
   })),
   {
     name: 'chaos: percolator does not write the fence of a lease back',
-    file: 'src/api/database/run-transaction.js',
+    file: 'src/api/database/run-transaction.ts',
     find: 'operations.push(...(this.#latest?.writes.fences ?? []).map(fenceWrite));',
     replace: ';',
     words: 'no-faults',
@@ -476,7 +476,7 @@ const readShards: readonly ChaosBug[] = [
 const scans: readonly ChaosBug[] = [
   {
     name: 'chaos: a scan overlooks a delete that the tables still lack',
-    file: 'src/storage/state/read/pending-overlay.js',
+    file: 'src/storage/state/read/pending-overlay.ts',
     find: 'entries.delete(toStoredKey(key));',
     replace: '',
     words: 'no-faults',
@@ -484,7 +484,7 @@ const scans: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a scan with a snapshot overlooks the writes that the state lacks',
-    file: 'src/storage/state/apply/pending-order.js',
+    file: 'src/storage/state/apply/pending-order.ts',
     find: 'return selection.finish();',
     replace: 'return { ...selection.finish(), offsets: [] };',
     words: 'no-faults',
@@ -495,7 +495,7 @@ const scans: readonly ChaosBug[] = [
 const pages: readonly ChaosBug[] = [
   {
     name: 'chaos: the cursor of a page without a snapshot skips a record',
-    file: 'src/modules/collection/queried-page.js',
+    file: 'src/modules/collection/queried-page.ts',
     find: 'this.last = this.#keyAtLimit;',
     replace: 'this.last = answer.key(entry);',
     words: 'no-faults',
@@ -503,7 +503,7 @@ const pages: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a page joins an index entry with another version of its record',
-    file: 'src/storage/state/read/joined-entries.js',
+    file: 'src/storage/state/read/joined-entries.ts',
     find: 'pointer[at] !== record[stampAt + at]',
     replace: 'false',
     words: 'no-faults',
@@ -539,7 +539,7 @@ export async function findByChaos(
   let text = '';
   for (const seed of seeds) {
     const words = ['chaos', 'run', ...bug.words.split(' '), '--seed', `${seed}`, '--json'];
-    const run = await plantation.runWith([bug], 'src/tools/cli/main.js', words);
+    const run = await plantation.runWith([bug], 'src/tools/cli/main.ts', words);
     if (typeof run === 'string') return { isCaught: false, text: run };
     const { checks = [] }: Partial<ChaosReport> = JSON.parse(run.output);
     const failed = checks.filter(({ verdict }) => verdict === 'failed');

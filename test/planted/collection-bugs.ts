@@ -1,13 +1,13 @@
 /** Bugs of collections: indexes that differ from their records, and pages of two points in time. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const test = 'test/promises/plain.test.js';
+const test = 'test/promises/plain.test.ts';
 const filter = '^collections: (a page sees|an index is built beside)';
 
 export const collectionBugs: readonly PlantedBug[] = [
   {
     name: 'a write keeps only the indexes that are ready',
-    file: 'src/modules/collection/writes.js',
+    file: 'src/modules/collection/writes.ts',
     find: `state !== 'dropping'`,
     replace: `state === 'ready'`,
     test,
@@ -16,7 +16,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a first write does not store its types',
-    file: 'src/modules/collection/writes.js',
+    file: 'src/modules/collection/writes.ts',
     find: 'typed = withTypesOfWrite(',
     replace: 'withTypesOfWrite(',
     test,
@@ -25,7 +25,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a build does not store the types of its records',
-    file: 'src/modules/collection/writes.js',
+    file: 'src/modules/collection/writes.ts',
     find: 'typed = withTypesOf(layout, typed, record, true)',
     replace: '',
     test,
@@ -34,7 +34,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a record is listed at its first entry, even if that is out of bounds',
-    file: 'src/modules/collection/listed-entries.js',
+    file: 'src/modules/collection/listed-entries.ts',
     find: ' && isSelected(one)',
     replace: '',
     test,
@@ -43,7 +43,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'an empty field counts as above a lower bound',
-    file: 'src/modules/collection/listed-entries.js',
+    file: 'src/modules/collection/listed-entries.ts',
     find: 'holes.push({ gte: first, lt: after })',
     replace: 'void after',
     test,
@@ -52,7 +52,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a changed formula is compared only if an index has its own field',
-    file: 'src/modules/collection/formulas.js',
+    file: 'src/modules/collection/formulas.ts',
     find: '.slice(0, last + 1)',
     replace: '.slice(last, last + 1)',
     test,
@@ -61,16 +61,16 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a page takes a record that was written after its entry',
-    file: 'src/modules/collection/queries.js',
+    file: 'src/modules/collection/queries.ts',
     find: 'record = layout.hasStampOf(pointer, value)',
     replace: 'record = value !== undefined',
-    test: 'test/promises/connect.test.js',
+    test: 'test/promises/connect.test.ts',
     filter,
     expects: 'collections: a page sees one point in time',
   },
   {
     name: 'a page keeps a record that expired while it was read',
-    file: 'src/modules/collection/filled-page.js',
+    file: 'src/modules/collection/filled-page.ts',
     find: 'expiresMs > expiredMs',
     replace: 'true',
     test,
@@ -79,7 +79,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a cursor leads below a bound that has moved',
-    file: 'src/modules/collection/cursors.js',
+    file: 'src/modules/collection/cursors.ts',
     find: 'higher(span.gte, edge)',
     replace: 'edge',
     test,
@@ -88,7 +88,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the previous release inserts behind a migration',
-    file: 'src/modules/collection/releases.js',
+    file: 'src/modules/collection/releases.ts',
     find: 'old !== undefined && revisionOfRecord(old) === written',
     replace: '(old === undefined || revisionOfRecord(old) === written)',
     test,
@@ -97,7 +97,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the previous release queries a half migrated index',
-    file: 'src/modules/collection/definition.js',
+    file: 'src/modules/collection/definition.ts',
     find: 'oldest <= shape.revision && ',
     replace: '',
     test,
@@ -106,7 +106,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a rehearsal skips the unique indexes',
-    file: 'src/modules/collection/rehearsal.js',
+    file: 'src/modules/collection/rehearsal.ts',
     find: 'suspects.size > 0',
     replace: 'false',
     test,
@@ -115,7 +115,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a pass stores the migration of a record that has changed since its scan',
-    file: 'src/modules/collection/upgrade.js',
+    file: 'src/modules/collection/upgrade.ts',
     find: 'outcome?.scanned[1].equals(value)',
     replace: 'outcome',
     test,
@@ -124,7 +124,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write overtakes one whose schema is still checking',
-    file: 'src/api/database/ordered-call.js',
+    file: 'src/api/database/ordered-call.ts',
     find: ' || order.isReserved(group)',
     replace: '',
     test,
@@ -133,18 +133,18 @@ export const collectionBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a pass retries the records that keep expiring',
-    file: 'src/modules/collection/passes.js',
+    file: 'src/modules/collection/passes.ts',
     find: '++attempts > 1',
     replace: 'false',
-    test: 'test/modules/collection/passes.test.js',
+    test: 'test/modules/collection/passes.test.ts',
     expects: 'a build ends although a record expires',
   },
   {
     name: 'a node joins the entries of a dropped index',
-    file: 'src/store/contract/node-join.js',
+    file: 'src/store/contract/node-join.ts',
     find: ' || !holds',
     replace: '',
-    test: 'test/api/client/joins.test.js',
+    test: 'test/api/client/joins.test.ts',
     expects: 'a page of an index that another handle has dropped fails',
   },
 ];

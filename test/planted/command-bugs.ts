@@ -1,10 +1,10 @@
 /** Bugs in the commands that leaders decide. */
-import type { Edit, PlantedBug } from './run-planted.js';
+import type { Edit, PlantedBug } from './run-planted.ts';
 
-const leader = 'src/cluster/replica/shard/leader-commands.js';
-const shard = 'src/store/core/shard/shard-commands.js';
-const sender = 'src/cluster/router/routes/command-sender.js';
-const test = 'test/simulation/nodes/commands.test.js';
+const leader = 'src/cluster/replica/shard/leader-commands.ts';
+const shard = 'src/store/core/shard/shard-commands.ts';
+const sender = 'src/cluster/router/routes/command-sender.ts';
+const test = 'test/simulation/nodes/commands.test.ts';
 
 /** A command whose answer is lost is sent again, also if the log has it. */
 export const repeatedCommand: Edit = {
@@ -46,10 +46,10 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'meters: a commit ignores the limit of its counter',
-    file: 'src/store/writes/steps.js',
+    file: 'src/store/writes/steps.ts',
     find: ' || planned.sum > step.max',
     replace: '',
-    test: 'test/tools/chaos/anomalies.test.js',
+    test: 'test/tools/chaos/anomalies.test.ts',
     expects: 'on a sound store each workload gets its evidence',
   },
   {
@@ -78,7 +78,7 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the sums of a lost commit count a counter once',
-    file: 'src/store/writes/steps.js',
+    file: 'src/store/writes/steps.ts',
     find: 'before.set(name, sum - by);',
     replace: '',
     test,
@@ -86,7 +86,7 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a merged command misses the writes of the one before',
-    file: 'src/store/writes/command-transaction.js',
+    file: 'src/store/writes/command-transaction.ts',
     find: 'this.#written.set(name, this.#asStored(operation));',
     replace: '',
     test,
@@ -94,7 +94,7 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'merged commands take no turn after a conflict',
-    file: 'src/cluster/router/transactions/merged-commands.js',
+    file: 'src/cluster/router/transactions/merged-commands.ts',
     find: 'this.#turnsLeft = groupsWithTurns;',
     replace: ';',
     test,
@@ -102,10 +102,10 @@ export const commandBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a command is written over a value that it has wrongly assumed',
-    file: 'src/store/writes/steps.js',
+    file: 'src/store/writes/steps.ts',
     find: 'isSameValue(value, step.value)',
     replace: 'true',
-    test: 'test/promises/shared.test.js',
+    test: 'test/promises/shared.test.ts',
     filter: 'commits: records keep',
     expects: 'commits: records keep their indexes and conditions',
   },

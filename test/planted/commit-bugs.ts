@@ -1,14 +1,14 @@
 /** Bugs in commits by reference, in long commits, and in readers that wait for a stalled node. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const commits = 'test/simulation/nodes/big-commits.test.js';
-const references = 'test/cluster/replica/apply/prepared-writes.test.js';
-const readers = 'test/simulation/nodes/stalled-readers.test.js';
+const commits = 'test/simulation/nodes/big-commits.test.ts';
+const references = 'test/cluster/replica/apply/prepared-writes.test.ts';
+const readers = 'test/simulation/nodes/stalled-readers.test.ts';
 
 export const commitBugs: readonly PlantedBug[] = [
   {
     name: 'a leader refers to a prepare that the next leader may have replaced',
-    file: 'src/cluster/replica/apply/prepared-writes.js',
+    file: 'src/cluster/replica/apply/prepared-writes.ts',
     find: 'this.#proposed.clear();',
     replace: '',
     test: references,
@@ -16,7 +16,7 @@ export const commitBugs: readonly PlantedBug[] = [
   },
   {
     name: 'history skips a commit whose prepare is gone',
-    file: 'src/cluster/replica/apply/group-changes.js',
+    file: 'src/cluster/replica/apply/group-changes.ts',
     find: 'throw changesGone(after, version);',
     replace: 'continue;',
     test: references,
@@ -24,7 +24,7 @@ export const commitBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a follower keeps the records of one short command for the next',
-    file: 'src/cluster/replica/apply/prepared-writes.js',
+    file: 'src/cluster/replica/apply/prepared-writes.ts',
     find: 'this.#stored = null;',
     replace: '',
     test: references,
@@ -32,15 +32,15 @@ export const commitBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the shards abort a long commit after the usual time',
-    file: 'src/protocols/transaction/participant/participant.js',
+    file: 'src/protocols/transaction/participant/participant.ts',
     find: '-lock.graceMs / sweepMs',
     replace: '0',
-    test: 'test/protocols/transaction/two-phase/participant.test.js',
+    test: 'test/protocols/transaction/two-phase/participant.test.ts',
     expects: 'a long commit is aborted only after its grace',
   },
   {
     name: 'a log gets a short command before its superblock has the new version',
-    file: 'src/cluster/replica/driver/journal-queue.js',
+    file: 'src/cluster/replica/driver/journal-queue.ts',
     find: 'this.#options.hasShortCommand?.(record.block) !== true',
     replace: 'true',
     test: commits,
@@ -48,7 +48,7 @@ export const commitBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a silent node costs its connection with all cursors',
-    file: 'src/network/frames/caller.js',
+    file: 'src/network/frames/caller.ts',
     find: 'this.#end(error, true);',
     replace: 'return false;',
     test: readers,

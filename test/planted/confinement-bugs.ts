@@ -1,49 +1,49 @@
 /** Bugs in the check of clients that are confined to sublevels. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const calls = 'src/network/session/access/confined-calls.js';
-const targets = 'src/network/session/access/confined-targets.js';
-const test = 'test/network/confinement/hand-made-calls.test.js';
+const calls = 'src/network/session/access/confined-calls.ts';
+const targets = 'src/network/session/access/confined-targets.ts';
+const test = 'test/network/confinement/hand-made-calls.test.ts';
 
 export const confinementBugs: readonly PlantedBug[] = [
   {
     name: 'one short disk refuses an application',
-    file: 'src/store/health/application-health.js',
+    file: 'src/store/health/application-health.ts',
     find: `Math.ceil(replicas / 2)`,
     replace: `1`,
-    test: 'test/network/confinement/disk-share.test.js',
+    test: 'test/network/confinement/disk-share.test.ts',
     expects: 'the largest sublevel takes no puts while a majority is short, and others go on',
   },
   {
     name: 'a watch of gRPC reserves no memory for its answer',
-    file: 'src/network/rpc/server/method.js',
+    file: 'src/network/rpc/server/method.ts',
     find: `await call.reserve(bytesOfAnswer(response));`,
     replace: ``,
-    test: 'test/api/server/shared-resources.test.js',
+    test: 'test/api/server/shared-resources.test.ts',
     expects: 'a put for many watches is encoded once, and sent within the memory of answers',
   },
   {
     name: 'a read of a session reserves no memory for its answer',
-    file: 'src/network/session/node-server/served-node.js',
+    file: 'src/network/session/node-server/served-node.ts',
     find: `!row.readsValues`,
     replace: `true`,
-    test: 'test/api/server/shared-resources.test.js',
+    test: 'test/api/server/shared-resources.test.ts',
     expects: 'a burst of gets by a session',
   },
   {
     name: 'a node stores a lease whose waiters lack their times',
-    file: 'src/network/session/access/client-writes.js',
+    file: 'src/network/session/access/client-writes.ts',
     find: `hasFields({ id: isText, leftMs })`,
     replace: `hasFields({})`,
-    test: 'test/network/session/access/client-writes.test.js',
+    test: 'test/network/session/access/client-writes.test.ts',
     expects: 'a lease: a client writes its true form, and no junk',
   },
   {
     name: 'a node stores any reserved key of a client',
-    file: 'src/network/session/access/client-writes.js',
+    file: 'src/network/session/access/client-writes.ts',
     find: `!bytes.includes(reservedKeysStart)`,
     replace: `true`,
-    test: 'test/simulation/nodes/careless-client.test.js',
+    test: 'test/simulation/nodes/careless-client.test.ts',
     expects: 'junk under a reserved key is refused on every route, and the shards restart',
   },
   {
@@ -64,7 +64,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a range without cursors skips the filter of a confined client',
-    file: 'src/network/session/node-server/served-shard.js',
+    file: 'src/network/session/node-server/served-shard.ts',
     find: `calls.sendable(whole.entries)`,
     replace: `whole.entries`,
     test,
@@ -72,7 +72,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader writes a key of another shard',
-    file: 'src/cluster/replica/shard/shard-territory.js',
+    file: 'src/cluster/replica/shard/shard-territory.ts',
     find: `map.ownerOf(slot) !== shard`,
     replace: `false`,
     test,
@@ -80,7 +80,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a relay passes a confined client on as a node',
-    file: 'src/network/session/node-server/served-node.js',
+    file: 'src/network/session/node-server/served-node.ts',
     find: `openPeer(node, guard.confined?.confinement.identity)`,
     replace: `openPeer(node)`,
     test,
@@ -88,7 +88,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a confined client gets whole commands of the log',
-    file: 'src/store/watch/change-page.js',
+    file: 'src/store/watch/change-page.ts',
     find: `isKept(operationKey(command, at))`,
     replace: `true`,
     test,
@@ -112,7 +112,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a confined client names a large value in two writes',
-    file: 'src/network/session/access/confined-namings.js',
+    file: 'src/network/session/access/confined-namings.ts',
     find: `known.write === write`,
     replace: `true`,
     test,
@@ -120,7 +120,7 @@ export const confinementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a part is accepted although its last write will be refused',
-    file: 'src/store/core/shard/store-shard.js',
+    file: 'src/store/core/shard/store-shard.ts',
     find: `checkPartLimits(operations);`,
     replace: ``,
     test,

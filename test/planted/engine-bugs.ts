@@ -2,15 +2,15 @@
  * Bugs of the engine around its replicas that the simulator must find in its profile `engine`: of
  * states, routes, snapshots on their way to members, and of what makes a folder a member.
  */
-import type { SimulatedBug } from './find-by-seeds.js';
+import type { SimulatedBug } from './find-by-seeds.ts';
 
-/** Replaces `find` with `replace` in the compiled `file`. */
+/** Replaces `find` with `replace` in `file`. */
 function bug(name: string, file: string, find: string, replace: string): SimulatedBug {
   return { name, profile: 'engine', edits: [{ file, find, replace }] };
 }
 
 const baseInMemory = {
-  file: 'src/protocols/consensus/group-state.js',
+  file: 'src/protocols/consensus/group-state.ts',
   find: 'recovered.storedBase ?? this.log.base',
   replace: 'this.log.base',
 };
@@ -27,7 +27,7 @@ export const engineBugs: readonly SimulatedBug[] = [
     edits: [
       baseInMemory,
       {
-        file: 'src/cluster/replica/driver/node-driver.js',
+        file: 'src/cluster/replica/driver/node-driver.ts',
         find: 'driven.continuesSnapshot',
         replace: 'true',
       },
@@ -35,19 +35,19 @@ export const engineBugs: readonly SimulatedBug[] = [
   },
   bug(
     'a new pending operation unlinks the older operations of its bucket',
-    'src/storage/state/apply/pending-index.js',
-    'this.#older[slot] = this.#heads[bucket];',
+    'src/storage/state/apply/pending-index.ts',
+    'this.#older[slot] = this.#heads[bucket] as number;',
     'this.#older[slot] = none;',
   ),
   bug(
     'yesterday’s files are taken for those of today',
-    'src/cluster/member/directory/handshake.js',
+    'src/cluster/member/directory/handshake.ts',
     `if (start !== undefined && isOlderStart(self, start))`,
     `if (false)`,
   ),
   bug(
     'a write that the next leader does not have is taken for written',
-    'src/cluster/router/routes/session-writer.js',
+    'src/cluster/router/routes/session-writer.ts',
     `if (write.sequence !== 0 && write.sequence <= newest)`,
     `if (write.sequence !== 0 && write.sequence <= newest + 1)`,
   ),
@@ -57,7 +57,7 @@ export const engineBugs: readonly SimulatedBug[] = [
     profile: 'nodes',
     edits: [
       {
-        file: 'src/cluster/member/directory/slot-mover.js',
+        file: 'src/cluster/member/directory/slot-mover.ts',
         find: 'await this.#copyRest(from, to, slots, { upTo, last });',
         replace: '',
       },
@@ -65,19 +65,19 @@ export const engineBugs: readonly SimulatedBug[] = [
   },
   bug(
     'a snapshot is said to be in use before it is',
-    'src/cluster/replica/repair/snapshot-receiver.js',
+    'src/cluster/replica/repair/snapshot-receiver.ts',
     `if (index <= heldIndex())`,
     `if (index <= heldIndex() || bytes.length > 0)`,
   ),
   bug(
     'a state is left as it is when a snapshot is installed',
-    'src/cluster/replica/host/shard-host.js',
+    'src/cluster/replica/host/shard-host.ts',
     `this.#prepared = await prepare(backend, setting, logStart);`,
     ``,
   ),
   bug(
     'a follower applies a command as if it were empty',
-    'src/cluster/replica/apply/shard-log.js',
+    'src/cluster/replica/apply/shard-log.ts',
     `const isCommand = kind === entryKinds.command;`,
     `const isCommand = kind === entryKinds.command && (this.#ballot !== 0 || index % 40 > 0);`,
   ),

@@ -2,8 +2,8 @@
  * Plants bugs of consensus and of the engine around it, and counts the seeds that the simulator
  * needs to find them.
  */
-import type { Profile } from '../simulation/swarm.js';
-import { type Edit, Plantation } from './run-planted.js';
+import type { Profile } from '../simulation/swarm.ts';
+import { type Edit, Plantation } from './run-planted.ts';
 
 /** The search ends here, or at the time limit of run-planted.ts. Most bugs need a few seeds. */
 const seedsMax = 5_000;
@@ -29,7 +29,7 @@ export interface Finding {
   readonly seconds: number;
 }
 
-const script = 'test/simulation/main.js';
+const script = 'test/simulation/main.ts';
 
 /**
  * Plants one bug after the other in each worker; `found` hears of each. In the order of the bugs.

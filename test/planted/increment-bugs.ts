@@ -1,11 +1,11 @@
 /** Bugs in `increment`. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const file = 'src/api/level/increments.js';
+const file = 'src/api/level/increments.ts';
 
 function promise(form: string, name: string) {
   const expects = `increments: ${name}`;
-  return { test: `test/promises/${form}.test.js`, filter: expects, expects };
+  return { test: `test/promises/${form}.test.ts`, filter: expects, expects };
 }
 
 export const incrementBugs: readonly PlantedBug[] = [
@@ -18,7 +18,7 @@ export const incrementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'increment: it joins a group before another write',
-    file: 'src/store/writes/ordered-writes.js',
+    file: 'src/store/writes/ordered-writes.ts',
     find: '!this.#latches.hasBlockerSince(number, key)',
     replace: 'true',
     ...promise('plain', 'calls that are not awaited'),
@@ -39,17 +39,17 @@ export const incrementBugs: readonly PlantedBug[] = [
   },
   {
     name: 'increment: it replaces the expiry of a stored value',
-    file: 'src/store/writes/increment.js',
+    file: 'src/store/writes/increment.ts',
     find: 'addsExpiry && storedExpiresMs === undefined',
     replace: 'addsExpiry',
     ...promise('plain', 'a TTL applies to a counter without one'),
   },
   {
     name: 'increment: the next owner repeats one whose answer was lost',
-    file: 'src/network/session/store-client/shared-link.js',
+    file: 'src/network/session/store-client/shared-link.ts',
     find: 'steps.concat(receipt)',
     replace: 'steps',
-    test: 'test/network/session/takeover.test.js',
+    test: 'test/network/session/takeover.test.ts',
     expects: 'an increment whose answer is lost returns its own sum',
   },
 ];

@@ -1,13 +1,13 @@
 /** Bugs of leases: writes of a holder that has lost its lease, and waiters that are overtaken. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const test = 'test/promises/replicas.test.js';
+const test = 'test/promises/replicas.test.ts';
 const filter = '^leases: (the storage|waiters)';
 
 export const leaseBugs: readonly PlantedBug[] = [
   {
     name: 'a lease is checked before the write, and not inside it',
-    file: 'src/protocols/leases/fenced-write.js',
+    file: 'src/protocols/leases/fenced-write.ts',
     find: 'const stored = await attempt.get(fenceKeyOf(fence.name));',
     replace: 'const stored = fenceValueOf(fence.token);',
     test,
@@ -16,7 +16,7 @@ export const leaseBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the last waiter gets a lease first',
-    file: 'src/protocols/leases/lease-queue.js',
+    file: 'src/protocols/leases/lease-queue.ts',
     find: 'const [first = id] = this.#waiters.keys();',
     replace: 'const first = [...this.#waiters.keys()].at(-1) ?? id;',
     test,

@@ -1,12 +1,12 @@
 /** Bugs in how scans and snapshots of clients show one moment of several shards. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const test = 'test/api/client/moments.test.js';
+const test = 'test/api/client/moments.test.ts';
 
 export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'shards do not pause for a snapshot',
-    file: 'src/cluster/router/cuts/cut-taker.js',
+    file: 'src/cluster/router/cuts/cut-taker.ts',
     find: `this.#deps.form === 'embedded'`,
     replace: `true`,
     test,
@@ -14,15 +14,15 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a shard acknowledges writes while it pauses',
-    file: 'src/cluster/replica/apply/shard-log.js',
+    file: 'src/cluster/replica/apply/shard-log.ts',
     find: `pause === undefined ? end : Math.min(end, pause.index)`,
     replace: `end`,
-    test: 'test/cluster/replica/apply/shard-log.test.js',
+    test: 'test/cluster/replica/apply/shard-log.test.ts',
     expects: 'a pause holds back what is committed behind it',
   },
   {
     name: 'a snapshot lacks what a transaction has not written in each shard',
-    file: 'src/cluster/router/cuts/paused-shards.js',
+    file: 'src/cluster/router/cuts/paused-shards.ts',
     find: `all.some(({ hasTransactions }) => hasTransactions)`,
     replace: `false`,
     test,
@@ -30,7 +30,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that was written after the version of its caller',
-    file: 'src/cluster/replica/service/range-reads.js',
+    file: 'src/cluster/replica/service/range-reads.ts',
     find: `recentWrites.isUnchanged(since.version, reads)`,
     replace: `true`,
     test,
@@ -38,7 +38,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that a transaction has locked',
-    file: 'src/cluster/replica/service/range-reads.js',
+    file: 'src/cluster/replica/service/range-reads.ts',
     find: `barriers.isCommittingIn(request.range)`,
     replace: `false`,
     test,
@@ -46,7 +46,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a get does not wait for the writes that a cut has',
-    file: 'src/cluster/replica/shard/read-barriers.js',
+    file: 'src/cluster/replica/shard/read-barriers.ts',
     find: `this.#store.horizon.raise(pause.index);`,
     replace: ``,
     test,
@@ -54,7 +54,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a get does not wait for the writes that a transaction over shards has read',
-    file: 'src/protocols/transaction/transaction-attempt.js',
+    file: 'src/protocols/transaction/transaction-attempt.ts',
     find: `begun.raiseHorizon();`,
     replace: `void begun;`,
     test,
@@ -62,7 +62,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write overtakes a committed transaction in a sublevel in braces',
-    file: 'src/protocols/transaction/common/key-locks.js',
+    file: 'src/protocols/transaction/common/key-locks.ts',
     find: '!this.#writers.has(orderKey) && ',
     replace: '',
     test,

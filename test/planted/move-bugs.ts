@@ -1,8 +1,8 @@
 /** Bugs in the move of a scan or snapshot to other nodes: entries of another point in time. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const test = 'test/simulation/nodes/moved-readers.test.js';
-const file = 'src/cluster/router/cuts/cut-mover.js';
+const test = 'test/simulation/nodes/moved-readers.test.ts';
+const file = 'src/cluster/router/cuts/cut-mover.ts';
 
 export const moveBugs: readonly PlantedBug[] = [
   {
@@ -31,7 +31,7 @@ export const moveBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a new leader deletes the large values of a snapshot at a silent node',
-    file: 'src/cluster/replica/values/shard-values.js',
+    file: 'src/cluster/replica/values/shard-values.ts',
     find: 'values.reachesAllNodes',
     replace: 'true',
     test,
@@ -39,10 +39,10 @@ export const moveBugs: readonly PlantedBug[] = [
   },
   {
     name: 'upkeep deletes the large values of a snapshot at a silent node',
-    file: 'src/cluster/replica/values/shard-values.js',
+    file: 'src/cluster/replica/values/shard-values.ts',
     find: 'await this.#outsideSnapshots(candidates)',
     replace: '(await this.#deps.values.hasSnapshots(this.#deps.fence().group)) ? [] : candidates',
-    test: 'test/cluster/replica/values/held-values.test.js',
+    test: 'test/cluster/replica/values/held-values.test.ts',
     expects: 'upkeep spares the snapshot of a silent node',
   },
 ];

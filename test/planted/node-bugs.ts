@@ -1,6 +1,6 @@
 /** Bugs of nodes and clients that the simulator must find in its profiles of nodes. */
-import { repeatedCommand } from './command-bugs.js';
-import type { SimulatedBug } from './find-by-seeds.js';
+import { repeatedCommand } from './command-bugs.ts';
+import type { SimulatedBug } from './find-by-seeds.ts';
 
 export const nodeBugs: readonly SimulatedBug[] = [
   {
@@ -8,7 +8,7 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'quiet',
     edits: [
       {
-        file: 'src/store/core/shard/store.js',
+        file: 'src/store/core/shard/store.ts',
         find: 'canMerge ? this.committer.whenCommitted(version) :',
         replace: 'canMerge ? client.applyForRead(version) :',
       },
@@ -19,13 +19,13 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'nodes',
     edits: [
       {
-        file: 'src/api/client/client-store.js',
+        file: 'src/api/client/client-store.ts',
         find: `source,
-            leaderMissing: () => view.refresh(),`,
+      leaderMissing: () => view.refresh(),`,
         replace: `source,`,
       },
       {
-        file: 'src/api/client/cluster-tracker.js',
+        file: 'src/api/client/cluster-tracker.ts',
         find: `limits.clientDescribeEveryMs, () => this.refresh()`,
         replace: `limits.clientDescribeEveryMs, () => undefined`,
       },
@@ -36,9 +36,8 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'nodes',
     edits: [
       {
-        file: 'src/cluster/member/directory/handshake.js',
-        find: `if (twin !== null)
-        return twin;`,
+        file: 'src/cluster/member/directory/handshake.ts',
+        find: 'if (twin !== null) return twin;',
         replace: '',
       },
     ],
@@ -53,7 +52,7 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'nodes',
     edits: [
       {
-        file: 'src/store/writes/command-transaction.js',
+        file: 'src/store/writes/command-transaction.ts',
         find: 'this.#written.set(name, this.#asStored(operation));',
         replace: '',
       },
@@ -64,7 +63,7 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'reads',
     edits: [
       {
-        file: 'src/protocols/transaction/remote-reads.js',
+        file: 'src/protocols/transaction/remote-reads.ts',
         find: `shard.raiseHorizon(version);`,
         replace: '',
       },

@@ -1,11 +1,11 @@
 /** Bugs in the search for a commit's outcome: a transaction that runs twice, or not at all. */
-import type { Edit, PlantedBug } from './run-planted.js';
+import type { Edit, PlantedBug } from './run-planted.ts';
 
-const test = 'test/simulation/nodes/planned-restart.test.js';
+const test = 'test/simulation/nodes/planned-restart.test.ts';
 
 /** A client that attaches again finds none of its writes in the log, and repeats them. */
 export const forgottenSession: Edit = {
-  file: 'src/cluster/replica/shard/write-sessions.js',
+  file: 'src/cluster/replica/shard/write-sessions.ts',
   find: 'const session = this.#table.get(client);',
   replace: 'const session = this.#table.get(client) && { sequence: 0 };',
 };
@@ -19,7 +19,7 @@ export const outcomeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a receipt in the log is overlooked',
-    file: 'src/cluster/router/transactions/commit-outcome.js',
+    file: 'src/cluster/router/transactions/commit-outcome.ts',
     find: 'page.commands.length > 0',
     replace: 'false',
     test,
@@ -27,7 +27,7 @@ export const outcomeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a commit without reads is valid under any ballot',
-    file: 'src/cluster/router/transactions/coordinated-commit.js',
+    file: 'src/cluster/router/transactions/coordinated-commit.ts',
     find: 'transaction.ballot ?? ballot',
     replace: 'ballot',
     test,
@@ -35,10 +35,10 @@ export const outcomeBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the next owner of a shared folder gets a write that is in the log',
-    file: 'src/network/session/store-client/owner-calls.js',
+    file: 'src/network/session/store-client/owner-calls.ts',
     find: 'logged.has(call.number)',
     replace: 'false',
-    test: 'test/network/session/takeover.test.js',
+    test: 'test/network/session/takeover.test.ts',
     expects: 'an increment whose answer is lost returns its own sum',
   },
 ];

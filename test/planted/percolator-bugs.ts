@@ -1,5 +1,5 @@
 /** Bugs of commits in one round: a transaction that some shards write and others do not. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
 function bug(
   name: string,
@@ -7,13 +7,13 @@ function bug(
   [find, replace]: readonly [string, string],
   expects: string,
 ): PlantedBug {
-  const test = 'test/protocols/transaction/two-phase/losses.test.js';
+  const test = 'test/protocols/transaction/two-phase/losses.test.ts';
   return { name, file: `src/protocols/transaction/${file}`, find, replace, test, expects };
 }
 
 const oneRound = {
-  file: 'src/cluster/router/transactions/one-round-commit.js',
-  test: 'test/simulation/nodes/one-round.test.js',
+  file: 'src/cluster/router/transactions/one-round-commit.ts',
+  test: 'test/simulation/nodes/one-round.test.ts',
 };
 
 function readOnlyBug(
@@ -21,7 +21,7 @@ function readOnlyBug(
   [find, replace]: readonly [string, string],
   expects: string,
 ): PlantedBug {
-  const test = 'test/simulation/nodes/read-only-keys.test.js';
+  const test = 'test/simulation/nodes/read-only-keys.test.ts';
   return { ...oneRound, name, find, replace, test, expects };
 }
 
@@ -77,7 +77,7 @@ export const percolatorBugs: readonly PlantedBug[] = [
   {
     ...oneRound,
     name: 'a new leader aborts a transaction whose last entries waited for a round',
-    file: 'src/protocols/transaction/participant/orphans.js',
+    file: 'src/protocols/transaction/participant/orphans.ts',
     find: 'isCommitted: !missing.has(transaction)',
     replace: 'isCommitted: false',
     filter: 'a power cut of the leader',
@@ -85,15 +85,15 @@ export const percolatorBugs: readonly PlantedBug[] = [
   },
   bug(
     'home forgets a shard of its transaction',
-    'coordinator/percolator.js',
+    'coordinator/percolator.ts',
     ['others.map(({ number }) => number)', 'others.slice(1).map(({ number }) => number)'],
     'two losses under percolator',
   ),
   bug(
     'a transaction counts as committed before all of its parts are logged',
-    'coordinator/percolator.js',
+    'coordinator/percolator.ts',
     [
-      'await Promise.allSettled(shards.map(',
+      'await Promise.allSettled(\n    shards.map(',
       `await ((parts) => {
         for (const part of parts)
             part.catch(() => undefined);
@@ -104,12 +104,11 @@ export const percolatorBugs: readonly PlantedBug[] = [
   ),
   bug(
     'a shard logs its part after it has said that it never will',
-    'participant/orphans.js',
+    'participant/orphans.ts',
     [
       `const kind = this.#deps.partOf(transaction)?.state.kind;
-            if (kind === 'locked')`,
-      `const kind = this.#deps.partOf(transaction)?.state.kind;
-            if (false)`,
+      if (kind === 'locked')`,
+      'const kind = this.#deps.partOf(transaction)?.state.kind; if (false)',
     ],
     'a part that comes when the next leader of home has asked for it is refused',
   ),

@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { transform } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { simulatedBugs, testedBugs } from './catalog.js';
-import { chaosBugs } from './chaos-bugs.js';
-import { edited, outputFolder } from './run-planted.js';
+import { repository } from '../runner/execute.ts';
+import { simulatedBugs, testedBugs } from './catalog.ts';
+import { chaosBugs } from './chaos-bugs.ts';
+import { edited } from './run-planted.ts';
 
 const bugs = [
   ...[...testedBugs, ...chaosBugs].map((bug) => ({ name: bug.name, edits: [bug] })),
@@ -16,10 +17,12 @@ const bugs = [
 
 test('every bug has its place in the code of today, which still parses', async () => {
   const problems = bugs.map(async ({ name, edits }) => {
-    const files = edited(outputFolder, edits);
+    const files = edited(repository, edits);
     if (typeof files === 'string') return `${name}: ${files}`;
     // A file that does not parse fails every test, whatever the bug was meant to break.
-    const parsing = files.values().map((source) => transform(source, { logLevel: 'silent' }));
+    const parsing = files
+      .values()
+      .map((source) => transform(source, { loader: 'ts', logLevel: 'silent' }));
     return Promise.all(parsing).then(
       () => [],
       (error: unknown) => `${name}: ${error}`,
@@ -29,7 +32,7 @@ test('every bug has its place in the code of today, which still parses', async (
 });
 
 test('the test file of every bug exists', () => {
-  const without = testedBugs.filter((bug) => !existsSync(join(outputFolder, bug.test)));
+  const without = testedBugs.filter((bug) => !existsSync(join(repository, bug.test)));
   assert.equal(
     without.map((bug) => `${bug.name}: ${bug.test}`),
     [],

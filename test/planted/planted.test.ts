@@ -1,8 +1,8 @@
 /** The runner of planted bugs itself, on a quick one; `npm run test:planted` plants all. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { plantedBugs } from './bugs.js';
-import { Plantation, type PlantedBug } from './run-planted.js';
+import { plantedBugs } from './bugs.ts';
+import { Plantation, type PlantedBug } from './run-planted.ts';
 
 const plantation = new Plantation();
 const name = 'damage at the end of the log counts as a torn write';
@@ -25,7 +25,7 @@ test('a bug that no test notices is told, and so is one without a place', async 
   assert.match(harmless.problem ?? '', 'survived');
   const elsewhere = await plantation.try({ ...bug, find: 'nowhere to be found' });
   assert.match(elsewhere.problem ?? '', 'occurs 0 times');
-  const moved = await plantation.try({ ...bug, file: 'src/moved.js' });
+  const moved = await plantation.try({ ...bug, file: 'src/moved.ts' });
   assert.match(moved.problem ?? '', 'its file is gone');
   const other = await plantation.try({ ...bug, expects: 'another test' });
   assert.match(other.problem ?? '', 'survived');

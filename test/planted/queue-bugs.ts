@@ -1,8 +1,8 @@
 /** Bugs in the life of a job. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const model = { test: 'test/modules/queue-model.test.js', expects: 'no change is lost' };
-const file = 'src/modules/queue/job-table.js';
+const model = { test: 'test/modules/queue-model.test.ts', expects: 'no change is lost' };
+const file = 'src/modules/queue/job-table.ts';
 
 export const queueBugs: readonly PlantedBug[] = [
   {
@@ -21,7 +21,7 @@ export const queueBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a step of the clock expires the claims of living workers',
-    file: 'src/modules/queue/claim-clock.js',
+    file: 'src/modules/queue/claim-clock.ts',
     find: 'return Math.min(this.#trustedMs, nowMs)',
     replace: 'return nowMs',
     ...model,
@@ -31,15 +31,15 @@ export const queueBugs: readonly PlantedBug[] = [
     file,
     find: 'isSuspect(old) && countedAttempts',
     replace: 'countedAttempts',
-    test: 'test/modules/queue.test.js',
+    test: 'test/modules/queue.test.ts',
     expects: 'only the jobs that kill their process fail',
   },
   {
     name: 'a retried run starts beside another run of its schedule',
-    file: 'src/modules/queue/job-ledger.js',
+    file: 'src/modules/queue/job-ledger.ts',
     find: 'retryId === undefined ?',
     replace: 'true ?',
-    test: 'test/modules/queue.test.js',
+    test: 'test/modules/queue.test.ts',
     expects: 'retried runs of a schedule',
   },
 ];

@@ -1,17 +1,17 @@
 /** Bugs in reads and in what is kept of them. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const memory = 'test/store/core/backend/backend-memory.test.js';
-const newest = 'test/api/database/newest-ranges.test.js';
-const pending = 'test/storage/state/read/pending-cursor.test.js';
-const held = 'test/api/database/paused-state.test.js';
-const queries = 'test/modules/collection/one-tick.test.js';
-const order = 'test/storage/tables/level-order.test.js';
+const memory = 'test/store/core/backend/backend-memory.test.ts';
+const newest = 'test/api/database/newest-ranges.test.ts';
+const pending = 'test/storage/state/read/pending-cursor.test.ts';
+const held = 'test/api/database/paused-state.test.ts';
+const queries = 'test/modules/collection/one-tick.test.ts';
+const order = 'test/storage/tables/level-order.test.ts';
 
 export const readBugs: readonly PlantedBug[] = [
   {
     name: 'without the addon, a split key is not written again',
-    file: 'src/storage/tables/classic-order.js',
+    file: 'src/storage/tables/classic-order.ts',
     find: `key === split || newest !== versions[0]`,
     replace: `newest !== versions[0]`,
     test: order,
@@ -19,7 +19,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'without the addon, a stale key is written over a newer write in the log',
-    file: 'src/storage/tables/classic-order.js',
+    file: 'src/storage/tables/classic-order.ts',
     find: `logged.keys.has(latin1(entry.key))`,
     replace: `false`,
     test: order,
@@ -27,7 +27,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'without the addon, a long snapshot keeps that of LevelDB',
-    file: 'src/storage/state/kv/classic-snapshot.js',
+    file: 'src/storage/state/kv/classic-snapshot.ts',
     find: `this.#level.status !== 'open'`,
     replace: `true`,
     test: order,
@@ -35,7 +35,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the checksum of a record in the state is not looked at',
-    file: 'src/storage/state/records/state-record.js',
+    file: 'src/storage/state/records/state-record.ts',
     find: `if (!isValid(kernel, key, record, headerBytes))`,
     replace: `if (kernel === null)`,
     test: memory,
@@ -43,7 +43,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a put does not narrow the gaps',
-    file: 'src/storage/state/apply/pending-index.js',
+    file: 'src/storage/state/apply/pending-index.ts',
     find: `this.cache?.gaps.proposed(this.#memory, operationOffset);`,
     replace: ``,
     test: newest,
@@ -51,7 +51,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a new gap hides the puts that are only proposed',
-    file: 'src/storage/state/read/newest-ranges.js',
+    file: 'src/storage/state/read/newest-ranges.ts',
     find: `let age = committed;`,
     replace: `let age = pending.size;`,
     test: newest,
@@ -59,7 +59,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the overlay outlasts the release of its writes',
-    file: 'src/storage/state/read/pending-overlay.js',
+    file: 'src/storage/state/read/pending-overlay.ts',
     find: `removals === this.#content.removals`,
     replace: `true`,
     test: newest,
@@ -67,7 +67,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a cursor takes no snapshot before the next commit',
-    file: 'src/store/core/shard/store.js',
+    file: 'src/store/core/shard/store.ts',
     find: `while (this.#unheld.length > 0)`,
     replace: `while (false)`,
     test: newest,
@@ -75,7 +75,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a window of pending writes has the oldest write of a key',
-    file: 'src/storage/state/apply/pending-order.js',
+    file: 'src/storage/state/apply/pending-order.ts',
     find: `|| b - a`,
     replace: `|| a - b`,
     test: pending,
@@ -83,7 +83,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a cursor over pending writes sees later ones',
-    file: 'src/storage/state/apply/pending-order.js',
+    file: 'src/storage/state/apply/pending-order.ts',
     find: `countUpTo(search.version)`,
     replace: `size`,
     test: pending,
@@ -91,7 +91,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a cursor that the state has caught up with starts again',
-    file: 'src/storage/state/read/pending-cursor.js',
+    file: 'src/storage/state/read/pending-cursor.ts',
     find: `this.#applied.moveTo(this.#rest);`,
     replace: ``,
     test: pending,
@@ -99,7 +99,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a partial overlay lacks the records that its entries point to',
-    file: 'src/storage/state/read/newest-ranges.js',
+    file: 'src/storage/state/read/newest-ranges.ts',
     find: `keys.push(recordKeyOf(join, answer.value(at)));`,
     replace: `;`,
     test: held,
@@ -107,7 +107,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a page ends with its partial overlay',
-    file: 'src/storage/state/read/newest-ranges.js',
+    file: 'src/storage/state/read/newest-ranges.ts',
     find: `left <= 0 || !covered.isCut`,
     replace: `true`,
     test: held,
@@ -115,15 +115,15 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a lean iterator reads the newest version after a commit',
-    file: 'src/storage/state/read/newest-cursor.js',
+    file: 'src/storage/state/read/newest-cursor.ts',
     find: `this.#held === null && !this.#isClosed ? this : undefined`,
     replace: `this`,
-    test: 'test/api/level/lean-scans.test.js',
+    test: 'test/api/level/lean-scans.test.ts',
     expects: 'short scans beside writers show one point in time',
   },
   {
     name: 'a transaction does not track the range of a query',
-    file: 'src/protocols/transaction/transaction-attempt.js',
+    file: 'src/protocols/transaction/transaction-attempt.ts',
     find: `begun.spans.push(span);`,
     replace: ``,
     test: queries,
@@ -131,7 +131,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a planned write waits for room, and is not planned again',
-    file: 'src/store/core/plain/immediate-writer.js',
+    file: 'src/store/core/plain/immediate-writer.ts',
     find: `committer.writeAtOnce(operations)`,
     replace: `committer.write(operations)`,
     test: queries,
@@ -139,10 +139,10 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a state that is rebuilt lacks the old values that open snapshots read',
-    file: 'src/store/core/recovery/state-rebuild.js',
+    file: 'src/store/core/recovery/state-rebuild.ts',
     find: `live.acquire(version);`,
     replace: `void version;`,
-    test: 'test/crash/state-damage.test.js',
+    test: 'test/crash/state-damage.test.ts',
     expects: 'whatever is written, read and snapshotted while states break',
   },
 ];

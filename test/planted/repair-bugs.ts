@@ -1,22 +1,22 @@
 /** Bugs in the repair of a large state. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const damage = 'test/crash/large-state-damage.test.js';
-const ranges = 'test/crash/replica-ranges.test.js';
-const simulated = 'test/simulation/nodes/range-repair.test.js';
+const damage = 'test/crash/large-state-damage.test.ts';
+const ranges = 'test/crash/replica-ranges.test.ts';
+const simulated = 'test/simulation/nodes/range-repair.test.ts';
 
 export const repairBugs: readonly PlantedBug[] = [
   {
     name: 'a learner votes before it has the rest of its copy',
-    file: 'src/cluster/replica/host/shard-host.js',
+    file: 'src/cluster/replica/host/shard-host.ts',
     find: 'this.#exchange.isWhole(member)',
     replace: 'true',
-    test: 'test/simulation/nodes/catch-up.test.js',
+    test: 'test/simulation/nodes/catch-up.test.ts',
     expects: 'a learner with such a copy',
   },
   {
     name: 'a replica serves its ranges in doubt',
-    file: 'src/cluster/replica/apply/replica-state.js',
+    file: 'src/cluster/replica/apply/replica-state.ts',
     find: 'damaged.length === 0',
     replace: 'true',
     test: ranges,
@@ -25,7 +25,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a fetched range keeps the deleted keys that have reappeared',
-    file: 'src/storage/state/doubts/doubted-state.js',
+    file: 'src/storage/state/doubts/doubted-state.ts',
     find: 'recordsIn(this.#store, chunk)',
     replace: '[]',
     test: ranges,
@@ -34,7 +34,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the first write ends the doubts of a state',
-    file: 'src/storage/state/apply/applier.js',
+    file: 'src/storage/state/apply/applier.ts',
     find: 'this.#appendedIndex < this.#wholeFrom',
     replace: 'false',
     test: ranges,
@@ -43,7 +43,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a replica without a state drops entries',
-    file: 'src/cluster/replica/host/shard-host.js',
+    file: 'src/cluster/replica/host/shard-host.ts',
     find: '(isActive && !lacksSpace)',
     replace: 'false',
     test: simulated,
@@ -51,7 +51,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a loss is announced while the peers restore themselves',
-    file: 'src/cluster/replica/repair/range-repair.js',
+    file: 'src/cluster/replica/repair/range-repair.ts',
     find: "this.#isPatient ? 'busy' : 'unreachable'",
     replace: "this.#isPatient ? 'busy' : 'damaged'",
     test: simulated,
@@ -59,7 +59,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a salvaged replica forgets that it has its whole log',
-    file: 'src/cluster/replica/repair/range-repair.js',
+    file: 'src/cluster/replica/repair/range-repair.ts',
     find: 'await sources.turnToLog(group)',
     replace: 'false',
     test: simulated,
@@ -67,24 +67,24 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a shard that starts over lacks the floor of its versions',
-    file: 'src/cluster/replica/repair/restore-sources.js',
+    file: 'src/cluster/replica/repair/restore-sources.ts',
     find: 'floor === undefined',
     replace: 'true',
-    test: 'test/cluster/member/embedded/lost-shard.test.js',
+    test: 'test/cluster/member/embedded/lost-shard.test.ts',
     expects: 'a shard that none of 1 has fails alone, until you accept',
   },
   {
     name: 'the log is not held for a copy',
-    file: 'src/storage/wal/segment-store.js',
+    file: 'src/storage/wal/segment-store.ts',
     find: 'this.#history.heldBytes.set(stream, bytes);',
     replace: '',
-    test: 'test/simulation/nodes/catch-up.test.js',
+    test: 'test/simulation/nodes/catch-up.test.ts',
     filter: 'one copy suffices',
     expects: 'one copy suffices under writes',
   },
   {
     name: 'the parity across tables leaves out the last words of each',
-    file: 'src/storage/tables/table-groups.js',
+    file: 'src/storage/tables/table-groups.ts',
     find: 'addWords(sum, read, words);',
     replace: 'addWords(sum, read, words - 4);',
     test: damage,
@@ -93,7 +93,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot takes over the parity of tables that were replaced',
-    file: 'src/storage/state/linked-snapshot-writer.js',
+    file: 'src/storage/state/linked-snapshot-writer.ts',
     find: 'group.tables.map(tableName).every(isShared)',
     replace: 'group.tables.map(tableName).some(isShared)',
     test: damage,
@@ -102,7 +102,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot keeps all tables that compactions replace',
-    file: 'src/store/core/upkeep/replaced-tables.js',
+    file: 'src/store/core/upkeep/replaced-tables.ts',
     find: 'this.bytes += added;',
     replace: '',
     test: damage,
@@ -111,7 +111,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot forgets the tables that outlive their group',
-    file: 'src/storage/state/linked-snapshot-writer.js',
+    file: 'src/storage/state/linked-snapshot-writer.ts',
     find: 'kept.flatMap(',
     replace: 'before.flatMap(',
     test: damage,
@@ -120,23 +120,23 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a salvaged state gives the older value of a damaged key',
-    file: 'src/storage/state/kv/damaged-ranges.js',
+    file: 'src/storage/state/kv/damaged-ranges.ts',
     find: 'range.hidesOlder ||',
     replace: '',
-    test: 'test/crash/fault-pairs.test.js',
+    test: 'test/crash/fault-pairs.test.ts',
     expects: 'two faults cost only what they have damaged',
   },
   {
     name: 'a full disk drops the parity of tables that nobody has read',
-    file: 'src/store/core/upkeep/checkpoint.js',
+    file: 'src/store/core/upkeep/checkpoint.ts',
     find: 'damaged.length > 0',
     replace: 'false',
-    test: 'test/store/core/upkeep/checkpoint.test.js',
+    test: 'test/store/core/upkeep/checkpoint.test.ts',
     expects: 'a full disk gives up a linked snapshot only over verified tables',
   },
   {
     name: 'a read that meets damage does not wait for the repair',
-    file: 'src/storage/state/kv/switched-store.js',
+    file: 'src/storage/state/kv/switched-store.ts',
     find: 'await this.#repair(error)',
     replace: 'false',
     test: damage,
@@ -145,7 +145,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the audit starts over after each restart',
-    file: 'src/store/core/state-files/audit-step.js',
+    file: 'src/store/core/state-files/audit-step.ts',
     find: '?.below ?? readNote(step, deps)',
     replace: '?.below ?? Number.MAX_SAFE_INTEGER',
     test: damage,
@@ -154,18 +154,18 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the audit takes every missing table for one that a compaction has deleted',
-    file: 'src/store/core/state-files/audit-step.js',
+    file: 'src/store/core/state-files/audit-step.ts',
     find: 'finding: checkListing(step, deps)',
     replace: 'finding: null',
-    test: 'test/store/core/state-files/audit-step.test.js',
+    test: 'test/store/core/state-files/audit-step.test.ts',
     expects: 'a table that is deleted during a pass',
   },
   {
     name: 'the audit keeps its plan after a new snapshot',
-    file: 'src/store/core/state-files/audit-step.js',
+    file: 'src/store/core/state-files/audit-step.ts',
     find: 'earlier?.stamp === planStamp(step, deps)',
     replace: 'earlier !== undefined',
-    test: 'test/store/core/state-files/audit-step.test.js',
+    test: 'test/store/core/state-files/audit-step.test.ts',
     expects: 'a snapshot that was replaced during a pass',
   },
 ];

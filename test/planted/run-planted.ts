@@ -1,21 +1,21 @@
 /**
- * Plants one bug at a time into a copy of the compiled sources and runs the test that must notice.
+ * Plants one bug at a time into a copy of the sources and runs the test that must notice.
  * Nothing in src knows of it.
  */
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { repository } from '../runner/execute.ts';
 
 export interface PlantedBug {
   readonly name: string;
-  /** Compiled, below the output folder. */
+  /** Below the root of the repository. */
   readonly file: string;
   /** Occurs exactly once in the file. */
   readonly find: string;
   readonly replace: string;
-  /** A compiled test file, below the output folder. */
+  /** A test file, below that root. */
   readonly test: string;
   /** Argument that chooses the file's cases. Without it, only the expected test runs. */
   readonly filter?: string;
@@ -23,7 +23,7 @@ export interface PlantedBug {
   readonly expects: string;
 }
 
-/** Something to be found, once, in a compiled file, and what stands there instead. */
+/** Something to be found, once, in a file, and what stands there instead. */
 export interface Edit {
   readonly file: string;
   readonly find: string;
@@ -46,8 +46,6 @@ export interface ScriptRun {
   readonly output: string;
 }
 
-/** The output folder that this file was compiled into. */
-export const outputFolder = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '../..');
 const testSeconds = 240;
 /** Seeds by the hundred take long on a machine that does other things, too. */
 const seedsSeconds = 900;
@@ -55,23 +53,17 @@ const seedsSeconds = 900;
 const testSeedsMax = 10;
 
 export class Plantation {
-  readonly #root: string;
-  readonly #output: string;
+  readonly #root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-planted-'));
 
-  /** Copies what is compiled into a temporary folder. */
+  /** Copies the sources into a temporary folder. */
   constructor() {
-    this.#root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-planted-'));
-    this.#output = path.join(this.#root, path.basename(outputFolder));
-    const packageRoot = path.dirname(outputFolder);
-    for (const part of ['src', 'workers', 'test']) {
-      const [from, to] = [path.join(outputFolder, part), path.join(this.#output, part)];
-      fs.cpSync(from, to, { recursive: true, filter: (name) => !/\.(map|d\.ts)$/.test(name) });
-    }
+    const filter = (name: string): boolean => !/(node_modules|\.pack)$/.test(name);
+    for (const part of ['src', 'workers', 'test']) this.#copy(part, filter);
     // The command line of the tests, from the sources that get the edits.
-    fs.mkdirSync(path.join(this.#output, 'bundle/admin/cli'), { recursive: true });
-    this.#write('bundle/admin/cli/main.js', "import '../../../src/tools/cli/main.js';");
+    fs.mkdirSync(path.join(this.#root, 'dist/bundle/admin/cli'), { recursive: true });
+    this.#write('dist/bundle/admin/cli/main.js', "import '../../../../src/tools/cli/main.ts';");
     for (const beside of ['node_modules', 'build', 'prebuilds', 'package.json', 'docs']) {
-      const target = path.join(packageRoot, beside);
+      const target = path.join(repository, beside);
       if (fs.existsSync(target)) fs.symlinkSync(target, path.join(this.#root, beside));
     }
   }
@@ -84,9 +76,7 @@ export class Plantation {
 
   /** Threads start from their bundles, which is much faster; no edit reaches them any more. */
   useBundledThreads(): void {
-    for (const part of ['bundle/workers', 'bundle/code-cache.cjs']) {
-      fs.cpSync(path.join(outputFolder, part), path.join(this.#output, part), { recursive: true });
-    }
+    for (const part of ['dist/bundle/workers', 'dist/bundle/code-cache.cjs']) this.#copy(part);
   }
 
   /** Removes the copy. */
@@ -94,14 +84,14 @@ export class Plantation {
     fs.rmSync(this.#root, { recursive: true, force: true });
   }
 
-  /** Runs a compiled script while edits are made to compiled files; a text says why it cannot. */
+  /** Runs a script while the edits are made; a text says why it cannot. */
   async runWith(
     edits: readonly Edit[],
     script: string,
     scriptArguments: readonly string[] = [],
     seed = 0,
   ): Promise<ScriptRun | string> {
-    const changed = edited(this.#output, edits);
+    const changed = edited(this.#root, edits);
     if (typeof changed === 'string') return changed;
     const sources = [...changed.keys()].map((file) => [file, this.#read(file)] as const);
     try {
@@ -112,12 +102,17 @@ export class Plantation {
     }
   }
 
+  #copy(part: string, filter = (_: string) => true): void {
+    const [from, to] = [path.join(repository, part), path.join(this.#root, part)];
+    fs.cpSync(from, to, { recursive: true, filter });
+  }
+
   #read(file: string): string {
-    return fs.readFileSync(path.join(this.#output, file), 'utf8');
+    return fs.readFileSync(path.join(this.#root, file), 'utf8');
   }
 
   #write(file: string, text: string): void {
-    fs.writeFileSync(path.join(this.#output, file), text);
+    fs.writeFileSync(path.join(this.#root, file), text);
   }
 
   /** Tries one seed after the other, until the expected test fails with the bug and not without. */
@@ -142,18 +137,19 @@ export class Plantation {
 
   /** The other tests of a file can take minutes, and decide nothing. */
   #onlyExpected({ test, expects }: PlantedBug): Edit[] {
-    const url = new URL('./expected-test.js', import.meta.url);
+    const url = new URL('./expected-test.ts', import.meta.url);
     url.searchParams.set('name', expects);
     const edit = { find: "from 'uvu'", replace: `from ${JSON.stringify(url)}` };
     // `testIf` and `testAddon` register their tests from a file of their own.
-    return [test, 'test/runner/skip.js'].map((file) => ({ file, ...edit }));
+    return [test, 'test/runner/skip.ts'].map((file) => ({ file, ...edit }));
   }
 
   #run(script: string, scriptArguments: readonly string[], seed: number): Promise<ScriptRun> {
+    const cache = path.join(this.#root, 'compile-cache');
     return new Promise((resolve, reject) => {
-      const child = spawn(process.execPath, [path.join(this.#output, script), ...scriptArguments], {
+      const child = spawn(process.execPath, [path.join(this.#root, script), ...scriptArguments], {
         cwd: this.#root,
-        env: { ...process.env, THEMIS_TEST_SEED: `${seed}` },
+        env: { ...process.env, NODE_COMPILE_CACHE: cache, THEMIS_TEST_SEED: `${seed}` },
         timeout: (scriptArguments.length > 0 ? seedsSeconds : testSeconds) * 1000,
         killSignal: 'SIGKILL',
       });

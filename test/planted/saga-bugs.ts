@@ -1,5 +1,5 @@
 /** Bugs of sagas: effects that come twice, or for a step that nobody waits for any more. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
 function bug(
   name: string,
@@ -12,7 +12,7 @@ function bug(
     file: `src/protocols/saga/${file}`,
     find,
     replace,
-    test: `test/protocols/saga/${test}.test.js`,
+    test: `test/protocols/saga/${test}.test.ts`,
     expects,
   };
 }
@@ -20,19 +20,19 @@ function bug(
 export const sagaBugs: readonly PlantedBug[] = [
   bug(
     'a step of a saga takes effect again after a crash',
-    'coordinator.js',
+    'coordinator.ts',
     ['if (before?.kind === kind)', 'if (false)'],
     ['deaths', 'all steps succeed: a death at every write'],
   ),
   bug(
     'what a step of a saga has not done is undone',
-    'coordinator.js',
+    'coordinator.ts',
     [`if (kind === 'undone' && before === undefined)`, 'if (false)'],
     ['deaths', 'the last step fails: a death at every write'],
   ),
   bug(
     'the step of a saga that failed is not compensated',
-    'protocol.js',
+    'protocol.ts',
     [
       'return { state: compensatingFrom(step, plan), error, thrown };',
       'return { state: compensatingFrom(step - 1, plan), error, thrown };',
@@ -41,13 +41,13 @@ export const sagaBugs: readonly PlantedBug[] = [
   ),
   bug(
     'a function of a saga that came too late changes the data',
-    'coordinator.js',
+    'coordinator.ts',
     ['if (record === null || !isTurnOf(called, record))', 'if (record === null)'],
     ['sagas', 'a function that takes too long has failed'],
   ),
   bug(
     'a client takes a saga from another one that works on it',
-    'sagas.js',
+    'sagas.ts',
     ['nowMs - sinceMs >= limits.sagaAbandonedMs', 'true'],
     ['sagas', 'of several users one runs a saga'],
   ),

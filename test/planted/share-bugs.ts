@@ -1,9 +1,9 @@
 /** Bugs in how a node divides its resources and its event loop among clients. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const shares = 'src/network/resilience/client-shares.js';
-const resources = 'test/api/server/shared-resources.test.js';
-const slices = 'test/api/server/sliced-calls.test.js';
+const shares = 'src/network/resilience/client-shares.ts';
+const resources = 'test/api/server/shared-resources.test.ts';
+const slices = 'test/api/server/sliced-calls.test.ts';
 
 export const shareBugs: readonly PlantedBug[] = [
   {
@@ -16,7 +16,7 @@ export const shareBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a relay does not name its client',
-    file: 'src/network/session/node-server/served-relay.js',
+    file: 'src/network/session/node-server/served-relay.ts',
     find: `Buffer.from(guard.client ?? '')`,
     replace: `Buffer.from('')`,
     test: resources,
@@ -24,15 +24,15 @@ export const shareBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a stripe that is read again begins with bytes that were sent',
-    file: 'src/network/session/server/striped-value.js',
+    file: 'src/network/session/server/striped-value.ts',
     find: `part.from + this.#answeredBytes`,
     replace: `part.from`,
-    test: 'test/network/session/server/striped-value.test.js',
+    test: 'test/network/session/server/striped-value.test.ts',
     expects: 'stalled readers stay within the limit, and go on where they paused',
   },
   {
     name: 'each slice of a read judges expiry by its own time',
-    file: 'src/cluster/replica/service/key-reads.js',
+    file: 'src/cluster/replica/service/key-reads.ts',
     find: `[keys.slice(from, to), version, hasExpired]`,
     replace: `[keys.slice(from, to), version, store.reader.expiredBy(store.reader.wallMs)]`,
     test: slices,
@@ -43,15 +43,15 @@ export const shareBugs: readonly PlantedBug[] = [
     file: shares,
     find: `this.#shortCalls - ownShortCalls`,
     replace: `this.#shortCalls`,
-    test: 'test/network/resilience/client-shares.test.js',
+    test: 'test/network/resilience/client-shares.test.ts',
     expects: 'a long write rests: not for its own calls',
   },
   {
     name: "a session's long write takes no rest",
-    file: 'src/network/session/node-server/node-load.js',
-    find: `share.write(bytes, `,
-    replace: `share.write(0, `,
-    test: 'test/network/session/node-server/node-load.test.js',
+    file: 'src/network/session/node-server/node-load.ts',
+    find: `share.write<unknown>(bytes, `,
+    replace: `share.write<unknown>(0, `,
+    test: 'test/network/session/node-server/node-load.test.ts',
     expects: "a session's long write rests beside another session's read",
   },
 ];

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testedBugs } from './catalog.js';
-import { outputFolder } from './run-planted.js';
+import { repository } from '../runner/execute.ts';
+import { testedBugs } from './catalog.ts';
 
 const standIn = `data:text/javascript,${encodeURIComponent(`
   export const titles = [];
@@ -26,11 +26,11 @@ test('every bug names a test of its file', async () => {
   const problems: string[] = [];
   // Loading a file takes much longer than reading it.
   const composed = testedBugs.filter((bug) => {
-    return !readFileSync(join(outputFolder, bug.test), 'utf8').includes(bug.expects);
+    return !readFileSync(join(repository, bug.test), 'utf8').includes(bug.expects);
   });
   for (const [file, bugs] of Map.groupBy(composed, (bug) => bug.test)) {
     titles.length = 0;
-    await import(pathToFileURL(join(outputFolder, file)).href);
+    await import(pathToFileURL(join(repository, file)).href);
     const lost = bugs.filter(({ expects }) => !titles.some((title) => title.includes(expects)));
     problems.push(...lost.map(({ name, expects }) => `${name}: ${file} has no test "${expects}"`));
   }

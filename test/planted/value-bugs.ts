@@ -1,7 +1,7 @@
 /** Bugs of large values on devices that the simulator must find in its profile `values`. */
-import type { SimulatedBug } from './find-by-seeds.js';
+import type { SimulatedBug } from './find-by-seeds.ts';
 
-const reader = 'src/storage/device/fragment-reader.js';
+const reader = 'src/storage/device/fragment-reader.ts';
 
 export const valueBugs: readonly SimulatedBug[] = [
   {
@@ -15,7 +15,7 @@ export const valueBugs: readonly SimulatedBug[] = [
             const header = expectedHeader(this.#deps, this.#header, 0, { ...expected, isPart });`,
       },
       {
-        file: 'src/storage/device/judge-fragment.js',
+        file: 'src/storage/device/judge-fragment.ts',
         find: `if (header.digest !== expected.digest) {`,
         replace: `if (header.digest !== expected.digest && !expected.isPart) {`,
       },

@@ -1,11 +1,11 @@
 /** Bugs in reads that followers witness. */
-import type { PlantedBug } from './run-planted.js';
+import type { PlantedBug } from './run-planted.ts';
 
-const client = 'src/cluster/router/reads/witnessed-reads.js';
-const ranges = 'src/cluster/replica/service/range-reads.js';
-const played = 'test/cluster/router/reads/witnessed-reads.test.js';
-const scans = 'test/cluster/router/cuts/unchanged-range.test.js';
-const simulated = 'test/simulation/nodes/witnessed-reads.test.js';
+const client = 'src/cluster/router/reads/witnessed-reads.ts';
+const ranges = 'src/cluster/replica/service/range-reads.ts';
+const played = 'test/cluster/router/reads/witnessed-reads.test.ts';
+const scans = 'test/cluster/router/cuts/unchanged-range.test.ts';
+const simulated = 'test/simulation/nodes/witnessed-reads.test.ts';
 
 export const witnessBugs: readonly PlantedBug[] = [
   {
@@ -34,7 +34,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'witnesses prove that a value has expired',
-    file: 'src/cluster/replica/service/key-reads.js',
+    file: 'src/cluster/replica/service/key-reads.ts',
     find: `proof = 'round';`,
     replace: ``,
     test: simulated,
@@ -50,7 +50,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a scan ignores its witnesses',
-    file: 'src/cluster/router/reads/leader-round.js',
+    file: 'src/cluster/router/reads/leader-round.ts',
     find: `check.proves(answer)`,
     replace: `check.confirms ? check.proves(answer) : true`,
     test: simulated,
@@ -58,7 +58,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a page ignores its witnesses',
-    file: 'src/cluster/router/reads/leader-round.js',
+    file: 'src/cluster/router/reads/leader-round.ts',
     find: `check.proves(answer)`,
     replace: `check.confirms ? check.proves(answer) : true`,
     test: simulated,
@@ -66,7 +66,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'witnesses prove versions of several shards that are later than their answers',
-    file: 'src/store/contract/node-ranges.js',
+    file: 'src/store/contract/node-ranges.ts',
     find: `isOneTick: true, confirms: true`,
     replace: `isOneTick: true`,
     test: simulated,
@@ -74,7 +74,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read of several keys claims a round that it has not made',
-    file: 'src/cluster/replica/service/replica-service.js',
+    file: 'src/cluster/replica/service/replica-service.ts',
     find: `return { ...claim, values };`,
     replace: `return { ...claim, isConfirmed: true, values };`,
     test: simulated,
@@ -98,7 +98,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a page without cursors ignores its condition',
-    file: 'src/store/contract/node-join.js',
+    file: 'src/store/contract/node-join.ts',
     find: `!hasValue(found?.entries[0], condition.value)`,
     replace: `false`,
     test: simulated,

@@ -1,6 +1,6 @@
 /** How to open the store of a form. Child processes import this, so it loads nothing of `src`. */
-import type * as themis from '../../src/index.js';
-import { shards } from './keys.js';
+import type * as themis from '../../src/index.ts';
+import { shards } from './keys.ts';
 
 /** It survives JSON, for child processes. */
 export type Access =

@@ -2,8 +2,8 @@
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction } from '../../src/index.js';
-import { steady } from './forms.js';
+import type { Themis, Transaction } from '../../src/index.ts';
+import { steady } from './forms.ts';
 import {
   all,
   chunks,
@@ -15,7 +15,7 @@ import {
   type Topic,
   take,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 /** Overwrites bytes, arrays and plain objects at every depth. */
 function spoil(argument: unknown): void {

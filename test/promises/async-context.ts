@@ -2,12 +2,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { Collection, Themis, Transaction } from '../../src/index.js';
-import { KeyvThemis } from '../../src/modules/keyv/index.js';
-import { openQueue } from '../../src/modules/queue/index.js';
-import { sessionStore } from '../../src/modules/session/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { lasting, openBy, steady } from './forms.js';
+import type { Collection, Themis, Transaction } from '../../src/index.ts';
+import { KeyvThemis } from '../../src/modules/keyv/index.ts';
+import { openQueue } from '../../src/modules/queue/index.ts';
+import { sessionStore } from '../../src/modules/session/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { lasting, openBy, steady } from './forms.ts';
 import {
   all,
   asAnother,
@@ -25,7 +25,7 @@ import {
   type Trial,
   take,
   times,
-} from './trial.js';
+} from './trial.ts';
 
 const requests = new AsyncLocalStorage<string>();
 

@@ -2,12 +2,12 @@
 import { existsSync, readdirSync, rmdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { type BackupProgress, open, restore, type Themis, ThemisError } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { engine, patient } from './access.js';
-import { call } from './arguments.js';
-import { lasting } from './forms.js';
-import { runChild } from './run-child.js';
+import { type BackupProgress, open, restore, type Themis, ThemisError } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { engine, patient } from './access.ts';
+import { call } from './arguments.ts';
+import { lasting } from './forms.ts';
+import { runChild } from './run-child.ts';
 import {
   all,
   failure,
@@ -20,7 +20,7 @@ import {
   refused,
   type Topic,
   type Trial,
-} from './trial.js';
+} from './trial.ts';
 
 const invalid = 'THEMIS_FOLDER_INVALID';
 

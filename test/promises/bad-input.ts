@@ -1,10 +1,10 @@
 /** docs/reference/ERROR-CODES.md and the limits: a mistake gets its code, and writes nothing. */
 
 import * as assert from 'uvu/assert';
-import { type Themis, ThemisError, type Transaction } from '../../src/index.js';
-import { readDoc } from './differences.js';
-import { openSnapshots } from './internals.js';
-import { spreadKeys } from './keys.js';
+import { type Themis, ThemisError, type Transaction } from '../../src/index.ts';
+import { readDoc } from './differences.ts';
+import { openSnapshots } from './internals.ts';
+import { spreadKeys } from './keys.ts';
 import {
   all,
   type Check,
@@ -19,7 +19,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 type Mistake = (db: Themis, key: string) => unknown;
 

@@ -3,11 +3,11 @@ import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import * as assert from 'uvu/assert';
-import { type Themis, type Transaction, typed } from '../../src/index.js';
-import { KeyvThemis } from '../../src/modules/keyv/index.js';
-import { openQueue } from '../../src/modules/queue/index.js';
-import { sessionStore } from '../../src/modules/session/index.js';
-import { steady } from './forms.js';
+import { type Themis, type Transaction, typed } from '../../src/index.ts';
+import { KeyvThemis } from '../../src/modules/keyv/index.ts';
+import { openQueue } from '../../src/modules/queue/index.ts';
+import { sessionStore } from '../../src/modules/session/index.ts';
+import { steady } from './forms.ts';
 import {
   all,
   asAnother,
@@ -25,7 +25,7 @@ import {
   type Trial,
   times,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 const nested = 'THEMIS_TRANSACTION_NESTED';
 

@@ -1,8 +1,8 @@
 /** docs/reference/TRANSACTIONS.md: calls on `tx` that are not awaited one by one. */
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { SublevelOf, Transaction } from '../../src/index.js';
-import { all, hourMs, outcome, put, refused, type Topic, times, wrong } from './trial.js';
+import type { SublevelOf, Transaction } from '../../src/index.ts';
+import { all, hourMs, outcome, put, refused, type Topic, times, wrong } from './trial.ts';
 
 const append = (value = '') => `${value}+`;
 const appendLater = (value = '') => setImmediate(`${value}+`);

@@ -1,8 +1,8 @@
-/** A program that uses a store until it is killed: `child.js <job as JSON>`. */
-import * as shipped from '../fixtures/shipped.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { type Access, openWith } from './access.js';
-import { fill, gate, large, times } from './trial.js';
+/** A program that uses a store until it is killed: `child.ts <job as JSON>`. */
+import * as shipped from '../fixtures/shipped.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { type Access, openWith } from './access.ts';
+import { fill, gate, large, times } from './trial.ts';
 
 export interface Job {
   readonly access: Access;
@@ -46,7 +46,7 @@ if (work === 'long calls') {
   console.log('done');
 }
 if (work === 'records') {
-  const { itemIndexes, openItems, randomWriter } = await import('./collection-model.js');
+  const { itemIndexes, openItems, randomWriter } = await import('./collection-model.ts');
   const items = await openItems(db, name, { byCode: itemIndexes.byCode });
   const seed = Date.now() % 1_000_000;
   console.error(`random writes with seed ${seed}`);
@@ -69,7 +69,7 @@ for (let last = 1; work === 'migrations'; last++) {
   });
 }
 if (work === 'jobs') {
-  const { openQueue } = await import('../../src/modules/queue/index.js');
+  const { openQueue } = await import('../../src/modules/queue/index.ts');
   const queue = openQueue<number>(db, name, { claimMs: 1_000 });
   await db.transaction((tx) => Promise.all(times(40, (data) => tx.in(queue).add(data))));
   // The first job never ends.

@@ -7,10 +7,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { type ConnectOptions, connect, type Themis } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { changing, connected, type Form } from './forms.js';
-import { Nodes } from './nodes.js';
+import { type ConnectOptions, connect, type Themis } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { changing, connected, type Form } from './forms.ts';
+import { Nodes } from './nodes.ts';
 import {
   all,
   beside,
@@ -24,7 +24,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 /** A check of `connect` itself, which no embedded form has. */
 function onNodes(

@@ -1,8 +1,8 @@
 /** Random writes to a collection, and the comparison of its indexes with its records. */
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { codeOf, times } from './trial.js';
+import type { Themis } from '../../src/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { codeOf, times } from './trial.ts';
 
 export interface Item {
   id: number;

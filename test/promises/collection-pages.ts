@@ -1,8 +1,8 @@
 /** docs/learn/LISTS.md. */
 import * as assert from 'uvu/assert';
-import { type QueryPage, typed } from '../../src/index.js';
-import { withClock } from '../fixtures/thread-clock.js';
-import { steady } from './forms.js';
+import { type QueryPage, typed } from '../../src/index.ts';
+import { withClock } from '../fixtures/thread-clock.ts';
+import { steady } from './forms.ts';
 import {
   asAnother,
   hourMs,
@@ -13,7 +13,7 @@ import {
   type Trial,
   times,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 interface Task {
   id: number;

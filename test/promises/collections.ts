@@ -3,17 +3,17 @@ import { deepStrictEqual } from 'node:assert';
 import * as assert from 'uvu/assert';
 import * as valibot from 'valibot';
 import { z } from 'zod';
-import { encodeTuple } from '../../src/api/level/index.js';
-import { type ThemisError, typed } from '../../src/index.js';
+import { encodeTuple } from '../../src/api/level/index.ts';
+import { type ThemisError, typed } from '../../src/index.ts';
 import {
   assertIndexes,
   type Item,
   itemIndexes,
   openItems,
   randomWriter,
-} from './collection-model.js';
-import { lasting } from './forms.js';
-import { runChild } from './run-child.js';
+} from './collection-model.ts';
+import { lasting } from './forms.ts';
+import { runChild } from './run-child.ts';
 import {
   all,
   alone,
@@ -30,7 +30,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 interface Order {
   id: number;

@@ -1,7 +1,7 @@
 /** `db.commit`. */
 import * as assert from 'uvu/assert';
-import { type CommitOperation, type Themis, typed } from '../../src/index.js';
-import { openQueue } from '../../src/modules/queue/index.js';
+import { type CommitOperation, type Themis, typed } from '../../src/index.ts';
+import { openQueue } from '../../src/modules/queue/index.ts';
 import {
   all,
   alone,
@@ -18,7 +18,7 @@ import {
   take,
   times,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 const invalid = 'THEMIS_CONFIG_INVALID';
 

@@ -1,7 +1,7 @@
 /** The promises of the docs, through a client whose certificate confines it to a sublevel. */
 // real-time: nodes elect leaders by the real clock, and values expire by it
-import { notInSublevel } from './neighbours.js';
-import { runPromises } from './suite.js';
+import { notInSublevel } from './neighbours.ts';
+import { runPromises } from './suite.ts';
 
 runPromises('connect', {
   except: {

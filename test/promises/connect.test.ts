@@ -1,5 +1,5 @@
 /** The promises of the docs, through a client of three nodes with four shards. */
 // real-time: the public API, with real nodes, sockets and killed processes
-import { runPromises } from './suite.js';
+import { runPromises } from './suite.ts';
 
 runPromises('connect');

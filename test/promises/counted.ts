@@ -1,10 +1,10 @@
 /** "Calls" of docs/reference/OBJECTIVES.md: how every method of a database is counted. */
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
-import { Themis } from '../../src/index.js';
-import { steady } from './forms.js';
-import type { Keys } from './keys.js';
-import { chunks, codeOf, failure, large, marked, put, type Topic, until } from './trial.js';
+import { Themis } from '../../src/index.ts';
+import { steady } from './forms.ts';
+import type { Keys } from './keys.ts';
+import { chunks, codeOf, failure, large, marked, put, type Topic, until } from './trial.ts';
 
 /** Reads, writes, scans and transactions, as in `rrw`. Nodes count as the store, unless given. */
 type Row = [call: (db: Themis, keys: Keys) => unknown, embedded: string, nodes?: string];

@@ -5,10 +5,10 @@
 import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import * as assert from 'uvu/assert';
-import type { ThemisOptions, Transaction } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import type { Access } from './access.js';
-import { kinds, openNew } from './forms.js';
+import type { ThemisOptions, Transaction } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import type { Access } from './access.ts';
+import { kinds, openNew } from './forms.ts';
 import {
   asAnother,
   fill,
@@ -21,10 +21,10 @@ import {
   type Topic,
   type Trial,
   take,
-} from './trial.js';
+} from './trial.ts';
 
 export function readDoc(name: string): string {
-  return readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
+  return readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
 }
 
 /** The table under a heading: the other cells by the first cell of their row, as plain text. */

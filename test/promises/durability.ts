@@ -1,10 +1,10 @@
 /** Durability and call order of docs/reference/GUARANTEES.md; README.md names the other tests. */
 import * as assert from 'uvu/assert';
-import type { Transaction } from '../../src/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { lasting, openBy, steady } from './forms.js';
-import { spreadKeys } from './keys.js';
-import { runChild } from './run-child.js';
+import type { Transaction } from '../../src/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { lasting, openBy, steady } from './forms.ts';
+import { spreadKeys } from './keys.ts';
+import { runChild } from './run-child.ts';
 import {
   all,
   asAnother,
@@ -22,7 +22,7 @@ import {
   type Topic,
   times,
   until,
-} from './trial.js';
+} from './trial.ts';
 
 export const durability: Topic = {
   // The suite cannot move the leaders of a store that is embedded in a child.

@@ -3,13 +3,13 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction } from '../../src/index.js';
-import { openQueue } from '../../src/modules/queue/index.js';
-import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { lasting, openBy } from './forms.js';
-import { spreadKeys } from './keys.js';
-import { Nodes } from './nodes.js';
+import type { Themis, Transaction } from '../../src/index.ts';
+import { openQueue } from '../../src/modules/queue/index.ts';
+import { filesWith, markedValue, newMark } from '../fixtures/stored-bytes.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { lasting, openBy } from './forms.ts';
+import { spreadKeys } from './keys.ts';
+import { Nodes } from './nodes.ts';
 import {
   beside,
   errorOf,
@@ -23,7 +23,7 @@ import {
   type Topic,
   type Trial,
   until,
-} from './trial.js';
+} from './trial.ts';
 
 const asBytes = { valueEncoding: 'buffer' } as const;
 const drop = { history: 'drop' } as const;

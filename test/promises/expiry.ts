@@ -2,9 +2,9 @@
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction } from '../../src/index.js';
-import { withClock } from '../fixtures/thread-clock.js';
-import { steady } from './forms.js';
+import type { Themis, Transaction } from '../../src/index.ts';
+import { withClock } from '../fixtures/thread-clock.ts';
+import { steady } from './forms.ts';
 import {
   all,
   asAnother,
@@ -23,7 +23,7 @@ import {
   take,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 /** Writes a value that expires in a moment, and returns a wait for that. */
 async function putBrief(db: Themis, key: string, value = 'brief'): Promise<() => Promise<void>> {

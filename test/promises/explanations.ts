@@ -1,6 +1,6 @@
 /** Errors and warnings lead to their cause, and a new sublevel needs no wait. */
 import * as assert from 'uvu/assert';
-import { refused, type Topic } from './trial.js';
+import { refused, type Topic } from './trial.ts';
 
 const messageOf = (work: Promise<unknown>) =>
   work.then(

@@ -1,7 +1,7 @@
 /** docs/learn/COLLECTIONS.md, "Types of fields". */
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { all, errorOf, outcome, refused, type Topic, times, wrong } from './trial.js';
+import type { Themis } from '../../src/index.ts';
+import { all, errorOf, outcome, refused, type Topic, times, wrong } from './trial.ts';
 
 const misfit = 'THEMIS_RECORD_INVALID';
 const invalid = 'THEMIS_CONFIG_INVALID';

@@ -1,11 +1,11 @@
 /** The forms in which a program can have a store, and one store in each of them. */
 
-import { connect, open, openMemory, type Themis, type ThemisOptions } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { type Access, openWith } from './access.js';
-import { stored } from './keys.js';
-import { checkNeighbours, ownSublevel, settleNeighbours } from './neighbours.js';
-import { Nodes } from './nodes.js';
+import { connect, open, openMemory, type Themis, type ThemisOptions } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { type Access, openWith } from './access.ts';
+import { stored } from './keys.ts';
+import { checkNeighbours, ownSublevel, settleNeighbours } from './neighbours.ts';
+import { Nodes } from './nodes.ts';
 
 /** The columns of the table of differences in docs/reference/FORMS.md. */
 export const kinds = ['plain', 'replicas', 'connect', 'shared'] as const;

@@ -14,7 +14,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 const max = Number.MAX_SAFE_INTEGER;
 const invalid = 'THEMIS_CONFIG_INVALID';

@@ -1,9 +1,9 @@
 /** An index lists each of its records once: docs/learn/COLLECTIONS.md, "Indexes". */
 import { DatabaseSync } from 'node:sqlite';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { alone, errorOf, refused, type Topic, times, wrong } from './trial.js';
+import type { Themis } from '../../src/index.ts';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { alone, errorOf, refused, type Topic, times, wrong } from './trial.ts';
 
 type Bounds = Partial<Record<'prefix' | 'gt' | 'gte' | 'lt' | 'lte', number[]>>;
 

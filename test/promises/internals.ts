@@ -1,10 +1,10 @@
 /** The suite's only imports from below the public API: they move leaders, and count. */
 
 import { setTimeout } from 'node:timers/promises';
-import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
-import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
-import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.js';
-import { LiveSnapshots } from '../../src/storage/state/index.js';
+import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.ts';
+import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.ts';
+import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.ts';
+import { LiveSnapshots } from '../../src/storage/state/index.ts';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
 const nodes = new Set<NodeDriver>();

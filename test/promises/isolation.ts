@@ -1,9 +1,9 @@
 /** The isolation of transactions and reads in docs/reference/GUARANTEES.md. */
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
-import { steady } from './forms.js';
-import { moveLeader } from './internals.js';
-import { type Keys, keyIn, shardOf, spreadKeys } from './keys.js';
+import type { Themis, Transaction, TransactionOptions } from '../../src/index.ts';
+import { steady } from './forms.ts';
+import { moveLeader } from './internals.ts';
+import { type Keys, keyIn, shardOf, spreadKeys } from './keys.ts';
 import {
   all,
   asAnother,
@@ -22,7 +22,7 @@ import {
   type Trial,
   times,
   until,
-} from './trial.js';
+} from './trial.ts';
 
 type Read = (db: Themis, trial: Trial) => Promise<readonly (string | undefined)[]>;
 

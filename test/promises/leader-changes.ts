@@ -1,8 +1,8 @@
 /** The fault of the forms with changing leaders, and the errors that it excuses. */
 import { setTimeout } from 'node:timers/promises';
-import { moveLeader } from './internals.js';
-import { shards } from './keys.js';
-import { codeOf, type Trial } from './trial.js';
+import { moveLeader } from './internals.ts';
+import { shards } from './keys.ts';
+import { codeOf, type Trial } from './trial.ts';
 
 /** Moves the leader of one group after the other, the metadata shard included, until stopped. */
 export class LeaderChanges {

@@ -1,7 +1,7 @@
 /** docs/learn/LEASES.md. The table of options covers which methods take a lease. */
 import { once as fired } from 'node:events';
 import * as assert from 'uvu/assert';
-import type { Lease, Themis } from '../../src/index.js';
+import type { Lease, Themis } from '../../src/index.ts';
 import {
   all,
   codeOf,
@@ -16,7 +16,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 const fenced = 'THEMIS_FENCED';
 const held = 'THEMIS_LEASE_HELD';

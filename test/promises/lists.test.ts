@@ -1,7 +1,7 @@
 /** The tables of differences agree with the suite. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { memoryTable, probes, readRows, table } from './differences.js';
+import { memoryTable, probes, readRows, table } from './differences.ts';
 
 test('the docs list exactly the differences that the suite measures or allows', () => {
   assert.equal([...table.keys()].sort(), [...Object.keys(probes), ...readRows].sort());

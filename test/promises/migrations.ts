@@ -1,9 +1,9 @@
 /** docs/learn/SCHEMA-CHANGES.md. */
 import * as assert from 'uvu/assert';
 import { z } from 'zod';
-import type { CollectionOptions, Themis } from '../../src/index.js';
-import { lasting } from './forms.js';
-import { runChild } from './run-child.js';
+import type { CollectionOptions, Themis } from '../../src/index.ts';
+import { lasting } from './forms.ts';
+import { runChild } from './run-child.ts';
 import {
   alone,
   beside,
@@ -16,7 +16,7 @@ import {
   take,
   times,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 interface Person {
   id: number;

@@ -8,8 +8,8 @@ import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { fill, isOfLostLeader, outcome, put, refused, type Topic, wrong } from './trial.js';
+import type { Themis } from '../../src/index.ts';
+import { fill, isOfLostLeader, outcome, put, refused, type Topic, wrong } from './trial.ts';
 
 /** A database, a sublevel or a transaction, as a program without types sees it. */
 type Untyped = Record<string, (...args: unknown[]) => unknown>;

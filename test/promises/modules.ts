@@ -4,17 +4,17 @@ import { promisify } from 'node:util';
 import expressSession from 'express-session';
 import Keyv from 'keyv';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { KeyvThemis } from '../../src/modules/keyv/index.js';
+import type { Themis } from '../../src/index.ts';
+import { KeyvThemis } from '../../src/modules/keyv/index.ts';
 import {
   openQueue,
   type Queue,
   type QueueJob,
   queueMetrics,
-} from '../../src/modules/queue/index.js';
-import { expressStore, sessionStore } from '../../src/modules/session/index.js';
-import { lasting } from './forms.js';
-import { runChild } from './run-child.js';
+} from '../../src/modules/queue/index.ts';
+import { expressStore, sessionStore } from '../../src/modules/session/index.ts';
+import { lasting } from './forms.ts';
+import { runChild } from './run-child.ts';
 import {
   all,
   alone,
@@ -29,7 +29,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 /** A worker that stops with its trial at the latest. */
 function startWorker<Data>(

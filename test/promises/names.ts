@@ -1,8 +1,8 @@
 /** Different names never share data, and no key or value changes its type unnoticed. */
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { openQueue } from '../../src/modules/queue/index.js';
-import { chunks, fill, outcome, put, refused, type Topic, wrong } from './trial.js';
+import type { Themis } from '../../src/index.ts';
+import { openQueue } from '../../src/modules/queue/index.ts';
+import { chunks, fill, outcome, put, refused, type Topic, wrong } from './trial.ts';
 
 const invalid = 'THEMIS_CONFIG_INVALID';
 /** All of these have a string, which a read would return in their place. */

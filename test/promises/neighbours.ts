@@ -1,7 +1,7 @@
 /** Other applications in the store of a form with a sublevel. They use the same short keys. */
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { spreadKeys } from './keys.js';
+import type { Themis } from '../../src/index.ts';
+import { spreadKeys } from './keys.ts';
 
 /** The sublevel of the promises. */
 export const ownSublevel = 'shop';

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { connect, open, openMemory, type RunningNode, type Themis } from '../../src/index.js';
-import { NodeWorld } from '../worlds/nodes.js';
-import { type Access, engine, openWith, patient } from './access.js';
-import { moveLeader } from './internals.js';
-import { shardOf, shards, spreadKeys } from './keys.js';
+import { connect, open, openMemory, type RunningNode, type Themis } from '../../src/index.ts';
+import { NodeWorld } from '../worlds/nodes.ts';
+import { type Access, engine, openWith, patient } from './access.ts';
+import { moveLeader } from './internals.ts';
+import { shardOf, shards, spreadKeys } from './keys.ts';
 
-const commandLine = fileURLToPath(new URL('../../bundle/admin/cli/main.js', import.meta.url));
+const commandLine = fileURLToPath(new URL('../../dist/bundle/admin/cli/main.js', import.meta.url));
 
 export interface LateClient {
   readonly db: Themis;

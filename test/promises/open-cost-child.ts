@@ -1,8 +1,8 @@
 /** Opens a store, prints the bytes that the open and one get have read, and loads more records. */
 import { readdirSync, readFileSync } from 'node:fs';
-import type { ThemisOptions } from '../../src/index.js';
-import { keyAt, load, valueAt } from '../crash/large-state.js';
-import { open } from '../fixtures/shipped.js';
+import type { ThemisOptions } from '../../src/index.ts';
+import { keyAt, load, valueAt } from '../crash/large-state.ts';
+import { open } from '../fixtures/shipped.ts';
 
 export interface OpenCostJob {
   readonly folder: string;

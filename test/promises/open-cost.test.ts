@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import type { OpenCost, OpenCostJob } from './open-cost-child.js';
+import { loadLevelCalls } from '../../src/runtime/kernel/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import type { OpenCost, OpenCostJob } from './open-cost-child.ts';
 
-const child = fileURLToPath(new URL('./open-cost-child.js', import.meta.url));
+const child = fileURLToPath(new URL('./open-cost-child.ts', import.meta.url));
 const bytesMax = { close: 48e6, kill: 128e6 };
 
 function run(job: OpenCostJob): string {

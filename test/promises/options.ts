@@ -3,8 +3,8 @@
  * anything is written; it is never ignored. Cells that the docs promise must be honoured.
  */
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import { steady } from './forms.js';
+import type { Themis } from '../../src/index.ts';
+import { steady } from './forms.ts';
 import {
   type Check,
   chunks,
@@ -16,7 +16,7 @@ import {
   type Topic,
   type Trial,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 /** Sublevels have the methods that are used here. */
 type Level = Themis;

@@ -3,11 +3,11 @@ import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction } from '../../src/index.js';
-import * as fc from '../fixtures/properties.js';
-import { withClock } from '../fixtures/thread-clock.js';
-import { openNew, steady } from './forms.js';
-import { ownWritesPassed } from './internals.js';
+import type { Themis, Transaction } from '../../src/index.ts';
+import * as fc from '../fixtures/properties.ts';
+import { withClock } from '../fixtures/thread-clock.ts';
+import { openNew, steady } from './forms.ts';
+import { ownWritesPassed } from './internals.ts';
 import {
   all,
   asAnother,
@@ -26,7 +26,7 @@ import {
   type Trial,
   times,
   until,
-} from './trial.js';
+} from './trial.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');

@@ -1,9 +1,9 @@
 /** "Ranges" of docs/reference/OPTIONS.md: prefixes, absent bounds, counts and tuples. */
 import { randomBytes } from 'node:crypto';
 import * as assert from 'uvu/assert';
-import type { Themis, Tuple } from '../../src/index.js';
-import * as fc from '../fixtures/properties.js';
-import { fill, large, marked, numbered, put, refused, type Topic, take, wrong } from './trial.js';
+import type { Themis, Tuple } from '../../src/index.ts';
+import * as fc from '../fixtures/properties.ts';
+import { fill, large, marked, numbered, put, refused, type Topic, take, wrong } from './trial.ts';
 
 const names = ['a', 'b', 'b:', 'b:1', 'b:2', 'b:😀', 'b;', 'c'];
 const ofPrefix = ['b:', 'b:1', 'b:2', 'b:😀'];

@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
-import { openNew, steady } from './forms.js';
+import { openNew, steady } from './forms.ts';
 import {
   all,
   chunks,
@@ -17,7 +17,7 @@ import {
   type Topic,
   times,
   until,
-} from './trial.js';
+} from './trial.ts';
 
 export const reads: Topic = {
   'the option sublevel reads what a write with it has written': async ({

@@ -4,9 +4,9 @@ import { getEventListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { z } from 'zod';
-import type { SignalOptions, StandardSchema, Themis } from '../../src/index.js';
-import { call } from './arguments.js';
-import { steady } from './forms.js';
+import type { SignalOptions, StandardSchema, Themis } from '../../src/index.ts';
+import { call } from './arguments.ts';
+import { steady } from './forms.ts';
 import {
   all,
   alone,
@@ -20,7 +20,7 @@ import {
   type Topic,
   times,
   until,
-} from './trial.js';
+} from './trial.ts';
 
 interface Note {
   id: string;

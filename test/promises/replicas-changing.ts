@@ -1,4 +1,4 @@
 /** The promises of the docs, on replicas in this process whose leaders change all the time. */
-import { runPromises } from './suite.js';
+import { runPromises } from './suite.ts';
 
 runPromises('replicas, changing leaders');

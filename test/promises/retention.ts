@@ -7,9 +7,9 @@ import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as assert from 'uvu/assert';
-import { openQueue } from '../../src/modules/queue/index.js';
-import { steady } from './forms.js';
-import { fill, gate, hourMs, KiB, large, marked, type Topic, type Trial } from './trial.js';
+import { openQueue } from '../../src/modules/queue/index.ts';
+import { steady } from './forms.ts';
+import { fill, gate, hourMs, KiB, large, marked, type Topic, type Trial } from './trial.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage: () => void = runInNewContext('gc');

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
-import type { Job } from './child.js';
-import type { Trial } from './trial.js';
+import type { Themis } from '../../src/index.ts';
+import type { Job } from './child.ts';
+import type { Trial } from './trial.ts';
 
 /**
  * Kills the child once it has printed `linesMax` lines; without that it must exit by itself.
@@ -21,7 +21,7 @@ export async function runChild(
   const job: Job = { access: site.access, work, name: prefix, keys };
   const lines: string[] = [];
   const run = async (): Promise<void> => {
-    const path = fileURLToPath(new URL('child.js', import.meta.url));
+    const path = fileURLToPath(new URL('child.ts', import.meta.url));
     const child = spawn(process.execPath, [path, JSON.stringify(job)], {
       stdio: ['ignore', 'pipe', 'inherit'],
       timeout: 120_000,

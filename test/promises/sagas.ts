@@ -1,7 +1,7 @@
 /** docs/learn/SAGAS.md. */
 import * as assert from 'uvu/assert';
-import { type SagaStep, type Themis, ThemisError, type Transaction } from '../../src/index.js';
-import { runChild } from './run-child.js';
+import { type SagaStep, type Themis, ThemisError, type Transaction } from '../../src/index.ts';
+import { runChild } from './run-child.ts';
 import {
   all,
   alone,
@@ -19,7 +19,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 type Step = SagaStep<unknown, Record<string, unknown>, Transaction>;
 

@@ -1,7 +1,7 @@
 /** The promises of the docs, on a handle of a shared folder that another handle owns. */
 // real-time: the public API, with real threads, sockets and killed processes
-import { shareClockWithThreads } from '../fixtures/thread-clock.js';
-import { runPromises } from './suite.js';
+import { shareClockWithThreads } from '../fixtures/thread-clock.ts';
+import { runPromises } from './suite.ts';
 
 shareClockWithThreads();
 runPromises('shared');

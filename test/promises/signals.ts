@@ -4,7 +4,7 @@
  */
 import { getEventListeners, once } from 'node:events';
 import * as assert from 'uvu/assert';
-import type { SignalOptions, Themis, Transaction } from '../../src/index.js';
+import type { SignalOptions, Themis, Transaction } from '../../src/index.ts';
 import {
   all,
   asAnother,
@@ -15,7 +15,7 @@ import {
   type Topic,
   times,
   until,
-} from './trial.js';
+} from './trial.ts';
 
 const calls: readonly ((db: Themis, key: string, options: SignalOptions) => unknown)[] = [
   (db, key, options) => db.get(key, options),

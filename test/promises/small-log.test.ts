@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, restore, startNode, type Themis } from '../../src/index.js';
-import { KiB } from '../../src/runtime/base/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { connect, open, restore, startNode, type Themis } from '../../src/index.ts';
+import { KiB } from '../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 
 const small = { computeThreads: 1, segmentBytes: 64 * KiB };
 const keys = Array.from({ length: 1_500 }, (_, at) => `{one shard}${at}`.padEnd(100, 'k'));

@@ -17,7 +17,7 @@ import {
   type Topic,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 const invalid = 'THEMIS_CONFIG_INVALID';
 

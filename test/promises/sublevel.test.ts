@@ -1,7 +1,7 @@
 /** The promises of immediate reads and writes, in a plain store that is opened with the option `sublevel`. */
 // real-time: the public API, with real threads, files and killed processes
-import { notInSublevel } from './neighbours.js';
-import { runPromises } from './suite.js';
+import { notInSublevel } from './neighbours.ts';
+import { runPromises } from './suite.ts';
 
 runPromises('plain', {
   except: {

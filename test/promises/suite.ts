@@ -1,20 +1,20 @@
 /**
  * Runs every promise once against one store of one form. An argument selects promises by a pattern
  * of their names, and prints each failure at once and the processor time while each was awaited:
- * `node dist/test/promises/connect.test.js watch:`.
+ * `node test/promises/connect.test.ts watch:`.
  */
 import { availableParallelism, loadavg } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis, ThemisSnapshot } from '../../src/index.js';
-import { skip } from '../runner/skip.js';
-import { meantIn } from './differences.js';
-import { changing, type Form, openBy, Site } from './forms.js';
-import { spreadKeys } from './keys.js';
-import { LeaderChanges } from './leader-changes.js';
-import { topics } from './topics.js';
-import { type Check, codeOf, type Trial } from './trial.js';
+import type { Themis, ThemisSnapshot } from '../../src/index.ts';
+import { skip } from '../runner/skip.ts';
+import { meantIn } from './differences.ts';
+import { changing, type Form, openBy, Site } from './forms.ts';
+import { spreadKeys } from './keys.ts';
+import { LeaderChanges } from './leader-changes.ts';
+import { topics } from './topics.ts';
+import { type Check, codeOf, type Trial } from './trial.ts';
 
 /** Names a check that hangs, before the runner ends its file. */
 const trialMs = 300_000;

@@ -3,9 +3,9 @@
  * refusals.
  */
 import * as assert from 'uvu/assert';
-import type { Transaction } from '../../src/index.js';
-import { steady } from './forms.js';
-import { all, marked, protocols, put, refused, type Topic, take, times } from './trial.js';
+import type { Transaction } from '../../src/index.ts';
+import { steady } from './forms.ts';
+import { all, marked, protocols, put, refused, type Topic, take, times } from './trial.ts';
 
 function keysByCommit(commits: readonly { changes: readonly { key: string }[] }[]): string[] {
   return commits.map(({ changes }) => changes.map(({ key }) => key).join());

@@ -5,9 +5,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction, TransactionBatch } from '../../src/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { clustered, openNew, steady } from './forms.js';
+import type { Themis, Transaction, TransactionBatch } from '../../src/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { clustered, openNew, steady } from './forms.ts';
 import {
   all,
   alone,
@@ -28,7 +28,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 const conflict = 'THEMIS_VERSION_CONFLICT';
 

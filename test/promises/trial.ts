@@ -2,10 +2,10 @@
 import { AsyncResource } from 'node:async_hooks';
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { Themis, ThemisError, ThemisSnapshot } from '../../src/index.js';
-import type { Form, Site } from './forms.js';
-import type { Keys } from './keys.js';
-import type { LateClient } from './nodes.js';
+import type { Themis, ThemisError, ThemisSnapshot } from '../../src/index.ts';
+import type { Form, Site } from './forms.ts';
+import type { Keys } from './keys.ts';
+import type { LateClient } from './nodes.ts';
 
 export interface Trial {
   readonly site: Site;

@@ -1,7 +1,7 @@
 /** "Conditional writes" of docs/learn/TRANSACTIONS.md: writes that return their version. */
 import * as assert from 'uvu/assert';
-import { open, openMemory } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { open, openMemory } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import {
   all,
   del,
@@ -15,7 +15,7 @@ import {
   take,
   times,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 export const versions: Topic = {
   'a put returns the version that reads give and conditions accept': async ({ db, keys }) => {

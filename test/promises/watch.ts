@@ -2,8 +2,8 @@
 import { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { openBy, openNew } from './forms.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { openBy, openNew } from './forms.ts';
 import {
   all,
   beside,
@@ -24,7 +24,7 @@ import {
   times,
   until,
   wrong,
-} from './trial.js';
+} from './trial.ts';
 
 interface Changes<Key> {
   readonly changes: readonly {

@@ -1,16 +1,16 @@
 /**
  * An application on one build of Themis, which runs the steps that its parent sends.
  *
- *   node application-child.js <entry module of the build>
+ *   node application-child.ts <entry module of the build>
  */
 import assert from 'node:assert/strict';
 import { availableParallelism, loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import type { Commit } from '../../src/api/database/watch.js';
-import type * as Api from '../../src/index.js';
-import type * as Queues from '../../src/modules/queue/index.js';
+import type { Commit } from '../../src/api/database/watch.ts';
+import type * as Api from '../../src/index.ts';
+import type * as Queues from '../../src/modules/queue/index.ts';
 import {
   type Database,
   fill,
@@ -18,11 +18,11 @@ import {
   startSagas,
   type Versions,
   verifyContents,
-} from './contents.js';
-import { finishJobs, leaveJobs } from './jobs.js';
-import { codeOf, type Ledger, Load, verifyLedger, writeBulk } from './load.js';
-import { openOrders } from './orders.js';
-import { fillProducts, verifyProducts } from './products.js';
+} from './contents.ts';
+import { finishJobs, leaveJobs } from './jobs.ts';
+import { codeOf, type Ledger, Load, verifyLedger, writeBulk } from './load.ts';
+import { openOrders } from './orders.ts';
+import { fillProducts, verifyProducts } from './products.ts';
 
 export type Steps = typeof steps;
 

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { childEnvironment } from '../runner/execute.js';
+import { childEnvironment } from '../runner/execute.ts';
 
 export interface Release {
   /** As in docs/internals/RELEASES.md. */
@@ -33,7 +33,7 @@ export interface Builds {
   readonly current: Build;
 }
 
-const repository = fileURLToPath(new URL('../../../', import.meta.url));
+const repository = fileURLToPath(new URL('../../', import.meta.url));
 
 /** Builds the release below `cache`, unless an earlier run has. Throws RangeError if it cannot. */
 export function releaseBuild(release: Release, cache = join(repository, 'build')): Build {

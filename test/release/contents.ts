@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import type { SagaDefinition, Themis, Transaction } from '../../src/index.js';
+import type { SagaDefinition, Themis, Transaction } from '../../src/index.ts';
 
 export type Database = Themis<string, Buffer>;
 

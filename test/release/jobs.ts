@@ -1,7 +1,7 @@
 /** A queue with a job in each state. One build runs `leaveJobs`, the other one `finishJobs`. */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Queue, QueueJob } from '../../src/modules/queue/index.js';
+import type { Queue, QueueJob } from '../../src/modules/queue/index.ts';
 
 /** Short, because scenarios wait for the claims of killed workers. */
 export const claimMs = 2_000;

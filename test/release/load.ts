@@ -3,8 +3,8 @@
  * at a time, so its count of acknowledged operations determines the keys that must exist.
  */
 import assert from 'node:assert/strict';
-import { bytesOf, type Database } from './contents.js';
-import type { Orders } from './orders.js';
+import { bytesOf, type Database } from './contents.ts';
+import type { Orders } from './orders.ts';
 
 /** Acknowledged operations, by the key prefix of their writer. */
 export type Ledger = Readonly<Record<string, number>>;

@@ -8,14 +8,14 @@
 import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { previousRelease } from '../../src/protocols/metadata/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { holdDist } from '../runner/hold-dist.js';
-import { totalLine } from '../runner/report.js';
-import { type Builds, currentBuild, releaseBuild } from './builds.js';
-import { releaseNamed } from './folders/catalog.js';
-import { killAll } from './processes.js';
-import { type Scenario, scenarios } from './scenarios.js';
+import { previousRelease } from '../../src/protocols/metadata/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { holdDist } from '../runner/hold-dist.ts';
+import { totalLine } from '../runner/report.ts';
+import { type Builds, currentBuild, releaseBuild } from './builds.ts';
+import { releaseNamed } from './folders/catalog.ts';
+import { killAll } from './processes.ts';
+import { type Scenario, scenarios } from './scenarios.ts';
 
 async function passes(name: string, scenario: Scenario, builds: Builds): Promise<boolean> {
   const root = temporaryFolder();

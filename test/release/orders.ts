@@ -4,9 +4,9 @@
  * moves its index entry. The job writes a receipt.
  */
 import assert from 'node:assert/strict';
-import type { openQueue, QueueJob } from '../../src/modules/queue/index.js';
-import type { Database } from './contents.js';
-import { claimMs, drain } from './jobs.js';
+import type { openQueue, QueueJob } from '../../src/modules/queue/index.ts';
+import type { Database } from './contents.ts';
+import { claimMs, drain } from './jobs.ts';
 
 interface Order {
   readonly writer: string;

@@ -5,14 +5,14 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freeAddresses } from '../api/server/free-ports.js';
-import { childEnvironment } from '../runner/execute.js';
-import type { StepReply, Steps } from './application-child.js';
-import type { Build } from './builds.js';
+import { freeAddresses } from '../api/server/free-ports.ts';
+import { childEnvironment } from '../runner/execute.ts';
+import type { StepReply, Steps } from './application-child.ts';
+import type { Build } from './builds.ts';
 
 export type Program = Pick<Build, 'name' | 'command'>;
 
-const applicationProgram = fileURLToPath(new URL('./application-child.js', import.meta.url));
+const applicationProgram = fileURLToPath(new URL('./application-child.ts', import.meta.url));
 /** A step that takes longer hangs. */
 const stepTimeoutMs = 120_000;
 /** Of the output that an error quotes. */

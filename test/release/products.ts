@@ -1,6 +1,6 @@
 /** A collection with fixed contents: each type of field and each kind of index that 0.3.0 has. */
 import assert from 'node:assert/strict';
-import { bytesOf, type Database } from './contents.js';
+import { bytesOf, type Database } from './contents.ts';
 
 function product(id: number) {
   return {

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ConnectOptions, NodeHealth } from '../../src/index.js';
-import type { Build, Builds } from './builds.js';
-import type { Ledger } from './load.js';
-import { Application, command, NodeProcess } from './processes.js';
+import type { ConnectOptions, NodeHealth } from '../../src/index.ts';
+import type { Build, Builds } from './builds.ts';
+import type { Ledger } from './load.ts';
+import { Application, command, NodeProcess } from './processes.ts';
 
 /** `root` is an empty folder. A scenario rejects when it fails; its caller ends the processes. */
 export type Scenario = (builds: Builds, root: string) => Promise<void>;

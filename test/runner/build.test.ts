@@ -1,12 +1,12 @@
 /** scripts/build.mjs in a checkout whose steps only say that they ran. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { repository } from './execute.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { repository } from './execute.ts';
 
 const script = join(repository, 'scripts', 'build.mjs');
 const cwd = temporaryFolder();
@@ -28,36 +28,35 @@ test('only the steps with changed sources run, until they succeed', () => {
   write('scripts/compile-wat.mjs', 'console.log("wasm")');
   write('scripts/bundle.mjs', 'console.log("bundle")');
   const failure = 'process.exitCode = Number(require("node:fs").existsSync("type-error"))';
-  write('node_modules/typescript/bin/tsc', `console.log("compile"); ${failure}`);
+  write('scripts/declarations.mjs', `console.log("declarations"); ${failure}`);
   write('src/a.ts', '');
-  assert.is(build(), 'addon protos wasm compile bundle');
+  assert.is(build(), 'addon protos wasm bundle declarations');
   write('test/README.md', '');
   assert.is(build('--stale'), '');
-  write('test/a.test.ts', '');
+  write('src/b.ts', '');
   write('type-error', '');
-  assert.is(build('--stale'), 'compile 1');
+  assert.is(build('--stale'), 'bundle declarations 1');
   rmSync(join(cwd, 'type-error'));
-  assert.is(build('--stale'), 'compile');
+  assert.is(build('--stale'), 'declarations');
 });
 
-test('the output of a deleted source is deleted', () => {
-  const outputs = ['src/a.js', 'src/a.js.map', 'test/a.test.js', 'test/a.test.js.map'];
-  for (const path of outputs) write(`dist/${path}`, '');
-  rmSync(join(cwd, 'src/a.ts'));
-  assert.is(build('--stale'), 'compile bundle');
-  const kept = outputs.filter((path) => existsSync(join(cwd, 'dist', path)));
-  assert.equal(kept, ['test/a.test.js', 'test/a.test.js.map']);
+test('a test needs no build, and a step can be left out', () => {
+  write('test/a.test.ts', '');
+  assert.is(build('--stale'), '');
+  rmSync(join(cwd, 'src/b.ts'));
+  assert.is(build('--stale', '--without', 'declarations'), 'bundle');
+  assert.is(build('--stale'), 'declarations');
 });
 
 test('a stale build waits until the run that holds dist has ended, even by a kill', async () => {
-  const holding = `const { holdDist } = await import('${import.meta.resolve('./hold-dist.js')}');
+  const holding = `const { holdDist } = await import('${import.meta.resolve('./hold-dist.ts')}');
     holdDist('.'); console.log('held'); process.stdin.resume();`;
   const hold = ['--input-type=module', '-e', holding];
   const run = spawn(process.execPath, hold, { cwd });
   try {
     await once(run.stdout, 'data');
     assert.is(build('--stale'), '', 'a second run does not wait for a fresh dist');
-    write('test/b.test.ts', '');
+    write('tsconfig.json', '');
     const building = spawn(process.execPath, [script, '--stale'], { cwd });
     assert.match(`${await once(building.stderr, 'data')}`, 'waits for another run');
     assert.is(`${spawnSync(process.execPath, hold, { cwd }).stdout}`, 'held\n', 'a nested run');
@@ -65,7 +64,7 @@ test('a stale build waits until the run that holds dist has ended, even by a kil
     run.kill('SIGKILL');
     assert.equal(
       await Promise.all([building.stdout.toArray().then(String), once(building, 'exit')]),
-      ['compile\n', [0, null]],
+      ['declarations\n', [0, null]],
     );
   } finally {
     run.kill('SIGKILL');

@@ -4,9 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { testRoot } from './discover.js';
-import { repository } from './execute.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { testRoot } from './discover.ts';
+import { repository } from './execute.ts';
 
 const passing = {
   ci: 'true',
@@ -61,7 +61,7 @@ test('with --ci, a part that finds no time is a failure', () => {
 });
 
 function runAll(...words: readonly string[]) {
-  const command = [join(testRoot, 'all.js'), ...words];
+  const command = [join(testRoot, 'all.ts'), ...words];
   return spawnSync(process.execPath, command, { encoding: 'utf8' });
 }
 

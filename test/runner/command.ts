@@ -1,12 +1,12 @@
 /** The options, the deadline and the exit codes that the commands for tests share. */
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
-import { codeOf, messageOf } from '../../src/runtime/base/index.js';
-import { runPart } from './execute.js';
-import { holdDist } from './hold-dist.js';
-import type { Part, PartResult } from './part.js';
-import { exceptionsOf, outputOf, summaryOf, type Totals, totalLine } from './report.js';
-import { runParts } from './schedule.js';
+import { codeOf, messageOf } from '../../src/runtime/base/index.ts';
+import { runPart } from './execute.ts';
+import { holdDist } from './hold-dist.ts';
+import type { Part, PartResult } from './part.ts';
+import { exceptionsOf, outputOf, summaryOf, type Totals, totalLine } from './report.ts';
+import { runParts } from './schedule.ts';
 
 export const sharedOptions = {
   jobs: { type: 'string', default: String(Math.min(2, availableParallelism())) },

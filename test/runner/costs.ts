@@ -7,10 +7,10 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { fileEnding } from './counts.js';
-import type { Part, PartResult } from './part.js';
+import { fileEnding } from './counts.ts';
+import type { Part, PartResult } from './part.ts';
 
-const costsPath = fileURLToPath(new URL('../../../test/runner/costs.json', import.meta.url));
+const costsPath = fileURLToPath(new URL('costs.json', import.meta.url));
 
 export type Costs = Map<string, number>;
 

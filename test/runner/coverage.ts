@@ -1,5 +1,5 @@
 /**
- * The lines of `src` that each part runs, from V8's block coverage and the compiler's source maps.
+ * The lines of `src` that each part runs, from V8's block coverage.
  *
  * A line counts when one process or thread ran all of it, so `if (bad) throw error;` counts only
  * where it threw. Code that runs from `dist/bundle` does not count: the
@@ -7,21 +7,22 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
+import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** Numbers of lines, by the path of their file below `src`. */
 export type Lines = Map<string, Set<number>>;
 
-const compiledUrl = new URL('../../src/', import.meta.url).href;
+const sourceUrl = new URL('../../src/', import.meta.url).href;
 
 /** Reduces the files of `NODE_V8_COVERAGE`, some megabytes for each thread, to one small file. */
 export function reduceCoverage(rawFolder: string, folder: string, part: string): void {
   const lines: Lines = new Map();
   for (const name of existsSync(rawFolder) ? readdirSync(rawFolder) : []) {
     for (const { url, functions } of scriptsIn(join(rawFolder, name))) {
-      if (!url.startsWith(compiledUrl) || !url.endsWith('.js')) continue;
-      const file = url.slice(compiledUrl.length).replace(/\.js$/, '.ts');
+      if (!url.startsWith(sourceUrl)) continue;
+      const file = url.slice(sourceUrl.length);
       const known = lines.get(file) ?? new Set();
       for (const line of linesRun(mapOf(file), functions)) known.add(line);
       lines.set(file, known);
@@ -42,12 +43,12 @@ export function* readCoverage(folder: string): Generator<readonly [part: string,
   }
 }
 
-/** The number of lines of `src` that compile to code. */
+/** The number of lines of `src` that have code. */
 export function countCodeLines(): number {
-  const names = readdirSync(fileURLToPath(compiledUrl), { recursive: true, encoding: 'utf8' });
+  const names = readdirSync(fileURLToPath(sourceUrl), { recursive: true, encoding: 'utf8' });
   return names
-    .filter((name) => name.endsWith('.js'))
-    .reduce((sum, name) => sum + new Set(mapOf(name.replace(/\.js$/, '.ts')).lines).size, 0);
+    .filter((name) => name.endsWith('.ts'))
+    .reduce((sum, name) => sum + new Set(mapOf(name).lines).size, 0);
 }
 
 /** `1-3,7` */
@@ -79,7 +80,7 @@ function scriptsIn(path: string): readonly Profiler.ScriptCoverage[] {
   }
 }
 
-/** The character at `offsets[i]` of a compiled file comes from `lines[i]` of its source. */
+/** The character at `offsets[i]` of a file is in its line `lines[i]`. */
 interface LineMap {
   readonly length: number;
   readonly offsets: readonly number[];
@@ -102,46 +103,21 @@ function linesRun(map: LineMap, functions: readonly Profiler.FunctionCoverage[])
 const maps = new Map<string, LineMap>();
 
 function mapOf(file: string): LineMap {
-  const path = fileURLToPath(compiledUrl + file.replace(/\.ts$/, '.js'));
-  const map = maps.get(file) ?? readMap(path);
-  maps.set(file, map);
-  return map;
+  return maps.getOrInsertComputed(file, () => readMap(fileURLToPath(sourceUrl + file)));
 }
 
-/** Keeps the positions where a word begins: comments and closing brackets are no code. */
+/** Keeps the positions where a word begins: types, comments and closing brackets are no code. */
 function readMap(path: string): LineMap {
-  const text = readFileSync(path, 'utf8');
-  const { mappings }: { mappings: string } = JSON.parse(readFileSync(`${path}.map`, 'utf8'));
+  // Node.js puts blanks in the place of types, so no position moves.
+  const text = stripTypeScriptTypes(readFileSync(path, 'utf8'));
   const map = { length: text.length, offsets: [] as number[], lines: [] as number[] };
-  let [lineStart, line] = [0, 1];
-  for (const segments of mappings.split(';')) {
-    let offset = lineStart;
-    for (const segment of segments.split(',').filter((one) => one !== '')) {
-      const [columns = 0, , lines = 0] = decodeSegment(segment);
-      offset += columns;
-      line += lines;
-      if (!/[\w#'"`]/.test(text.charAt(offset))) continue;
-      map.offsets.push(offset);
+  let line = 1;
+  for (const { 0: token, index } of text.matchAll(/\/\*[\s\S]*?\*\/|\/\/.*|\n|\w+/g)) {
+    if (/^\w/.test(token)) {
+      map.offsets.push(index);
       map.lines.push(line);
     }
-    lineStart = text.indexOf('\n', lineStart) + 1;
+    line += token.split('\n').length - 1;
   }
   return map;
-}
-
-const base64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
-
-/** Base64 VLQ: five bits a digit, lowest first; bit 5 continues a number, whose bit 0 is its sign. */
-function decodeSegment(segment: string): number[] {
-  const numbers: number[] = [];
-  let [value, shift] = [0, 0];
-  for (const character of segment) {
-    const digit = base64.indexOf(character);
-    value |= (digit & 31) << shift;
-    shift += 5;
-    if ((digit & 32) !== 0) continue;
-    numbers.push((value & 1) === 0 ? value >> 1 : -(value >> 1));
-    [value, shift] = [0, 0];
-  }
-  return numbers;
 }

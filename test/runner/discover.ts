@@ -1,10 +1,10 @@
-/** Finds the compiled test files below a folder, and sorts them into suites and parts. */
+/** Finds the test files below a folder, and sorts them into suites and parts. */
 import { globSync, readFileSync } from 'node:fs';
 import { resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { readCosts } from './costs.js';
-import type { Part } from './part.js';
-import { type Candidate, chooseQuick } from './quick.js';
+import { readCosts } from './costs.ts';
+import type { Part } from './part.ts';
+import { type Candidate, chooseQuick } from './quick.ts';
 
 export interface TestFile extends Candidate {
   /** The path below the root. */
@@ -22,7 +22,7 @@ export interface TestFile extends Candidate {
   readonly isSeeded: boolean;
 }
 
-/** The compiled tests of this checkout. */
+/** The tests of this checkout. */
 export const testRoot = fileURLToPath(new URL('..', import.meta.url));
 
 /** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */
@@ -32,10 +32,10 @@ const virtualTime =
 /** Estimates for files of parts that costs.json does not list. */
 const usualSeconds = { long: 60, own: 15, shared: 2 };
 
-const host = fileURLToPath(new URL('./host.js', import.meta.url));
+const host = fileURLToPath(new URL('./host.ts', import.meta.url));
 
 export function findTestFiles(root: string): TestFile[] {
-  const files = globSync('**/*.test.js', { cwd: root, exclude: ['**/node_modules/**'] })
+  const files = globSync('**/*.test.ts', { cwd: root, exclude: ['**/node_modules/**'] })
     .map((name) => describe(name.replaceAll(sep, '/'), resolve(root, name)))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const quick = chooseQuick(files, readCosts());
@@ -49,12 +49,12 @@ function describe(name: string, path: string): TestFile {
   const runsStores = isRealTime || says('virtual-time');
   const suite = isLong ? 'long' : isRealTime ? 'real-time' : 'files';
   const hasOwnProcess = runsStores || isLong || says('own process');
-  const isSeeded = /\btestSeed\b|fixtures\/properties\.js/.test(source);
+  const isSeeded = /\btestSeed\b|fixtures\/properties\.ts/.test(source);
   return { name, path, suite, isLong, isAlways, isRealTime, runsStores, hasOwnProcess, isSeeded };
 }
 
 /**
- * The files of one suite and folder share a process, since loading `dist/src` takes longer than
+ * The files of one suite and folder share a process, since loading `src` takes longer than
  * most of them do. The groups depend on nothing but the tree, so a failure can be repeated.
  */
 export function partsOf(files: readonly TestFile[]): Part[] {

@@ -18,14 +18,14 @@ import {
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { messageOf, must } from '../../src/runtime/base/index.js';
-import { isWindows } from '../../src/runtime/io/files/windows-files.js';
-import { withoutCloud } from '../fixtures/without-cloud.js';
-import { type Counts, noCounts, readCounts, readScriptCounts } from './counts.js';
-import { reduceCoverage } from './coverage.js';
-import type { Part, PartResult } from './part.js';
-import { endTree, lowerPriority, signalGroup, statOf, unmountBelow } from './processes.js';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { messageOf, must } from '../../src/runtime/base/index.ts';
+import { isWindows } from '../../src/runtime/io/files/windows-files.ts';
+import { withoutCloud } from '../fixtures/without-cloud.ts';
+import { type Counts, noCounts, readCounts, readScriptCounts } from './counts.ts';
+import { reduceCoverage } from './coverage.ts';
+import type { Part, PartResult } from './part.ts';
+import { endTree, lowerPriority, signalGroup, statOf, unmountBelow } from './processes.ts';
 
 export interface RunSettings {
   /**
@@ -41,7 +41,12 @@ export interface RunSettings {
   readonly stop: AbortSignal;
 }
 
-export const repository = fileURLToPath(new URL('../../../', import.meta.url));
+export const repository = fileURLToPath(new URL('../../', import.meta.url));
+
+const checkingFolders = ['test/', 'bench/'].map((name) => `${pathToFileURL(repository)}${name}`);
+
+/** Keeps the sources without their types, which halves the start of a test. */
+const compileCache = join(repository, 'build', 'compile-cache');
 
 /** What a test may see of the environment; everything else would make it depend on the caller. */
 const inherited =
@@ -93,7 +98,9 @@ async function runIn(
   const [program = '', ...words] = part.command;
   const env: NodeJS.ProcessEnv = { ...childEnvironment(process.env), ...part.env };
   env[isWindows ? 'TEMP' : 'TMPDIR'] = folder;
-  if (settings.coverage !== null) env['NODE_V8_COVERAGE'] = join(folder, 'coverage');
+  // V8 does not count the blocks of cached code.
+  if (settings.coverage === null) env['NODE_COMPILE_CACHE'] = compileCache;
+  else env['NODE_V8_COVERAGE'] = join(folder, 'coverage');
   const child = spawn(program, words, {
     stdio: ['ignore', descriptor, descriptor],
     detached: !isWindows,
@@ -137,7 +144,7 @@ function failedAssertionOf({ failsAssertions }: Part, output: string): string | 
     const [message = '', ...lines] = warning.split('\n');
     const caller = lines.find((line) => /^ +at (?!(defect|assert|must|unreachable) )/.test(line));
     // Fixtures and benchmarks use the same functions for checks of their own.
-    if (!/\/dist\/(test|bench)\//.test(caller ?? '')) return message;
+    if (!checkingFolders.some((folder) => caller?.includes(folder))) return message;
   }
   return null;
 }

@@ -10,7 +10,7 @@ import { DatabaseSync } from 'node:sqlite';
 const buildMsMax = 30 * 60_000;
 
 /** Holds the lock until the process exits. */
-export function holdDist(checkout = join(import.meta.dirname, '..', '..', '..')): void {
+export function holdDist(checkout = join(import.meta.dirname, '..', '..')): void {
   mkdirSync(join(checkout, 'build'), { recursive: true });
   const lock = new DatabaseSync(join(checkout, 'build', 'dist.lock'), { timeout: buildMsMax });
   lock.exec('BEGIN; SELECT * FROM sqlite_schema');

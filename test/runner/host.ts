@@ -1,11 +1,11 @@
 /**
  * Runs test files one after the other in this process. Each prints its own summary, after its name.
  *
- *   node dist/test/runner/host.js <file> ...
+ *   node test/runner/host.ts <file> ...
  */
 import { relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { fileEnding, fileHeading } from './counts.js';
+import { fileEnding, fileHeading } from './counts.ts';
 
 // With these globals, `test.run()` only queues its tests, as under uvu's own command.
 const queue: unknown[] = [];

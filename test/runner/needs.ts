@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { repository } from './execute.js';
+import { repository } from './execute.ts';
 
 type Source = 'debian' | 'conda-forge' | 'conda-forge, win-64' | 'npm';
 

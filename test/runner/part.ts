@@ -1,5 +1,5 @@
 /** The unit that the runner schedules: one process with one verdict. */
-import type { Counts } from './counts.js';
+import type { Counts } from './counts.ts';
 
 export interface Part {
   /** The path of a test file below the root, `<suite>/<folder>` or `<suite>/<name>`. */

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { repository } from './execute.js';
-import type { Part, PartResult } from './part.js';
+import { repository } from './execute.ts';
+import type { Part, PartResult } from './part.ts';
 
 export class Passes {
   readonly #path: string;

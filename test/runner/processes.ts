@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
-import { codeOf } from '../../src/runtime/base/index.js';
+import { codeOf } from '../../src/runtime/base/index.ts';
 
 const hasProc = existsSync('/proc/self/stat');
 /** Time for a part, and for helpers that outlive it, to undo namespaces and frozen disks. */

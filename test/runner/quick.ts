@@ -7,7 +7,7 @@
  * 3. the quickest file of each folder that would otherwise have none.
  */
 import { posix } from 'node:path';
-import { type Costs, quickSecondsMax } from './costs.js';
+import { type Costs, quickSecondsMax } from './costs.ts';
 
 export interface Candidate {
   readonly name: string;

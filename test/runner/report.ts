@@ -1,6 +1,6 @@
 /** The lines that the runner prints. */
-import { fileHeading, readCounts } from './counts.js';
-import type { PartResult } from './part.js';
+import { fileHeading, readCounts } from './counts.ts';
+import type { PartResult } from './part.ts';
 
 export interface Totals {
   readonly passed: number;
@@ -14,7 +14,7 @@ export function totalsOf(results: readonly PartResult[]): Totals {
   return { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
 }
 
-/** `ok      1.2 s  runtime/base/errors.test.js (12 passed, 0 failed)` */
+/** `ok      1.2 s  runtime/base/errors.test.ts (12 passed, 0 failed)` */
 export function summaryOf({ part, verdict, counts, seconds, fault }: PartResult): string {
   const word = { passed: 'ok  ', failed: 'FAIL', cut: 'cut ' }[verdict];
   const detail = verdict === 'cut' ? 'not run' : totalLine(counts);

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { readCoverage } from './coverage.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { readCoverage } from './coverage.ts';
 
-const runner = fileURLToPath(new URL('../run.js', import.meta.url));
+const runner = fileURLToPath(new URL('../run.ts', import.meta.url));
 const uvu = import.meta.resolve('uvu');
 const root = temporaryFolder();
 
@@ -46,8 +46,8 @@ test('counts passes of several files and ends with the verdict alone', async () 
   const folder = write('passing', {
     'a.test.mjs': 'never run',
     'package.json': '{"type":"module"}',
-    'a.test.js': uvuFile("test('one', () => {}); test('two', () => {});"),
-    'b.test.js': uvuFile("test('three', () => {});"),
+    'a.test.ts': uvuFile("test('one', () => {}); test('two', () => {});"),
+    'b.test.ts': uvuFile("test('three', () => {});"),
   });
   const { code, lines } = await run(folder);
   assert.is(lines.at(-1), '3 passed, 0 failed');
@@ -57,18 +57,18 @@ test('counts passes of several files and ends with the verdict alone', async () 
 });
 
 test('an assertion of Themis that was caught fails a file that runs stores', async () => {
-  const base = new URL('../../src/runtime/base/index.js', import.meta.url);
+  const base = new URL('../../src/runtime/base/index.ts', import.meta.url);
   const catching = uvuFile(`import { assert } from '${base}';
     test('one', () => { try { assert(false, 'it holds'); } catch {} });`);
   const folder = write('asserting', {
     'package.json': '{"type":"module"}',
-    'a.test.js': `// real-time: it runs a store\n${catching}`,
-    'b.test.js': catching,
-    'c.test.js': `// virtual-time: it runs a store\n${catching}`,
+    'a.test.ts': `// real-time: it runs a store\n${catching}`,
+    'b.test.ts': catching,
+    'c.test.ts': `// virtual-time: it runs a store\n${catching}`,
   });
   const { lines } = await run(folder);
   assert.is(lines.at(-1), '3 passed, 2 failed');
-  assert.match(lines.join('\n'), /a\.test\.js.*Assertion failed: it holds/);
+  assert.match(lines.join('\n'), /a\.test\.ts.*Assertion failed: it holds/);
 });
 
 test('simulations run beside the other files, at a lower priority', async () => {
@@ -76,34 +76,34 @@ test('simulations run beside the other files, at a lower priority', async () => 
     uvuFile(`import { getPriority } from 'node:os';
       test('priority', () => { if (getPriority() !== ${wanted}) throw new Error('other'); });`);
   const usual = apart(priority('getPriority(process.ppid)'));
-  const files = { 'package.json': '{"type":"module"}', 'a.test.js': usual, 'b.test.js': usual };
+  const files = { 'package.json': '{"type":"module"}', 'a.test.ts': usual, 'b.test.ts': usual };
   const folder = write('background', files);
-  write('background/simulation', { 'c.test.js': priority('5') });
+  write('background/simulation', { 'c.test.ts': priority('5') });
   assert.is((await run(folder, '--jobs', '2')).lines.at(-1), '3 passed, 0 failed');
 });
 
 test('the files of a folder share a process, unless they say why not', async () => {
   const first = `if (globalThis.isUsed) throw new Error('shared'); globalThis.isUsed = true;`;
   const file = uvuFile(`test('is the first of its process', () => { ${first} });`);
-  const folder = write('sharing', { 'package.json': '{"type":"module"}', 'a.test.js': file });
+  const folder = write('sharing', { 'package.json': '{"type":"module"}', 'a.test.ts': file });
   write('sharing/two', {
-    'b.test.js': file,
-    'c.test.js': file,
-    'd.test.js': apart(file),
-    'e.test.js': `// long: slow\n${file}`,
-    'f.test.js': uvuFile("test('runs after a failure', () => {});"),
+    'b.test.ts': file,
+    'c.test.ts': file,
+    'd.test.ts': apart(file),
+    'e.test.ts': `// long: slow\n${file}`,
+    'f.test.ts': uvuFile("test('runs after a failure', () => {});"),
   });
   const { code, lines } = await run(folder);
   assert.is(lines.at(-1), '5 passed, 1 failed');
-  assert.ok(lines.some((line) => line.endsWith('c.test.js')));
-  assert.not.ok(lines.some((line) => line.endsWith('b.test.js')));
+  assert.ok(lines.some((line) => line.endsWith('c.test.ts')));
+  assert.not.ok(lines.some((line) => line.endsWith('b.test.ts')));
   assert.is(code, 1);
 });
 
 test('shows the whole output of a failing file and exits with 1', async () => {
   const folder = write('failing', {
     'package.json': '{"type":"module"}',
-    'a.test.js': uvuFile(
+    'a.test.ts': uvuFile(
       "test('good', () => {}); test('bad', () => { throw new Error('the reason'); });",
     ),
   });
@@ -115,7 +115,7 @@ test('shows the whole output of a failing file and exits with 1', async () => {
 
 test('kills a file that hangs, in a test or after its last one', async () => {
   const hanging = (name: string, body: string) =>
-    write(name, { 'package.json': '{"type":"module"}', 'a.test.js': uvuFile(body) });
+    write(name, { 'package.json': '{"type":"module"}', 'a.test.ts': uvuFile(body) });
   const during = hanging('during', `test('hangs', () => new Promise(() => ${hang}));`);
   assert.match(
     (await run(during, '--timeout', '0.2')).lines[0] ?? '',
@@ -131,7 +131,7 @@ test('a file on the real clock gets no second run', async () => {
   const seen = join(root, 'seen');
   const folder = write('once', {
     'package.json': '{"type":"module"}',
-    'a.test.js': `// real-time: waits for an election
+    'a.test.ts': `// real-time: waits for an election
       import { existsSync, writeFileSync } from 'node:fs';
       const isFirst = !existsSync('${seen}');
       writeFileSync('${seen}', '');
@@ -145,29 +145,29 @@ test('a file on the real clock gets no second run', async () => {
 test('counts a crash as a failure and names how the process ended', async () => {
   const folder = write('crashing', {
     'package.json': '{"type":"module"}',
-    'signal.test.js': apart(`process.kill(process.pid, 'SIGKILL'); ${hang};`),
-    'throw.test.js': apart("throw new Error('at import');"),
-    'late.test.js': apart(
+    'signal.test.ts': apart(`process.kill(process.pid, 'SIGKILL'); ${hang};`),
+    'throw.test.ts': apart("throw new Error('at import');"),
+    'late.test.ts': apart(
       uvuFile("test('fine', () => { setTimeout(() => process.exit(3), 50); });"),
     ),
   });
   const { code, lines } = await run(folder);
   assert.is(lines.at(-1), '1 passed, 3 failed');
-  assert.ok(lines.some((line) => line.includes('signal.test.js') && line.includes('SIGKILL')));
-  assert.ok(lines.some((line) => line.includes('throw.test.js') && line.includes('exit code 1')));
-  assert.ok(lines.some((line) => line.includes('late.test.js') && line.includes('exit code 3')));
+  assert.ok(lines.some((line) => line.includes('signal.test.ts') && line.includes('SIGKILL')));
+  assert.ok(lines.some((line) => line.includes('throw.test.ts') && line.includes('exit code 1')));
+  assert.ok(lines.some((line) => line.includes('late.test.ts') && line.includes('exit code 3')));
   assert.is(code, 1);
 });
 
 test('counts a file that ends well without a test as a failure', async () => {
   const folder = write('silent', {
     'package.json': '{"type":"module"}',
-    'a.test.js': 'console.log("hello");',
-    'b.test.js': uvuFile("test('beside it', () => {});"),
+    'a.test.ts': 'console.log("hello");',
+    'b.test.ts': uvuFile("test('beside it', () => {});"),
   });
   const { code, lines } = await run(folder);
   assert.is(lines.at(-1), '1 passed, 1 failed');
-  assert.ok(lines.some((line) => line.includes('a.test.js: no counted test')));
+  assert.ok(lines.some((line) => line.includes('a.test.ts: no counted test')));
   assert.is(code, 1);
 });
 
@@ -180,7 +180,7 @@ test('fails when nothing ran', async () => {
 test('counts and prints skipped tests with their reason', async () => {
   const folder = write('skipping', {
     'package.json': '{"type":"module"}',
-    'a.test.js': uvuFile(`
+    'a.test.ts': uvuFile(`
       test('runs', () => {});
       test('needs it', () => console.log('skip: needs it: needs prometheus'));`),
   });
@@ -192,8 +192,8 @@ test('counts and prints skipped tests with their reason', async () => {
 
 test('counts TAP, and refuses a plan that was not kept', async () => {
   const folder = write('tap', {
-    'kept.test.js': apart('console.log("TAP version 13\\nok 1 a\\nok 2 b # SKIP no disk\\n1..2");'),
-    'broken.test.js': apart('console.log("TAP version 13\\nok 1 a\\n1..2");'),
+    'kept.test.ts': apart('console.log("TAP version 13\\nok 1 a\\nok 2 b # SKIP no disk\\n1..2");'),
+    'broken.test.ts': apart('console.log("TAP version 13\\nok 1 a\\n1..2");'),
   });
   const { lines } = await run(folder);
   assert.is(lines.at(-1), '2 passed, 1 failed, 1 skipped');
@@ -203,7 +203,7 @@ test('counts TAP, and refuses a plan that was not kept', async () => {
 test('gives a test file neither the environment of the caller nor exposed internals', async () => {
   const folder = write('environment', {
     'package.json': '{"type":"module"}',
-    'a.test.js': uvuFile(`
+    'a.test.ts': uvuFile(`
       test('clean', () => {
         if (process.env.THEMIS_LEAK !== undefined) throw new Error('leaked');
         if (process.env.PATH === undefined) throw new Error('no PATH');
@@ -217,17 +217,17 @@ test('a signal cuts a part off without a verdict, and leaves nothing of it', asy
   const traces = join(root, 'traces');
   const folder = write('deadline', {
     'package.json': '{"type":"module"}',
-    'a.test.js': apart(uvuFile("test('in time', () => {});")),
-    'b.test.js': apart(`
+    'a.test.ts': apart(uvuFile("test('in time', () => {});")),
+    'b.test.ts': apart(`
       import { spawn } from 'node:child_process';
       import { writeFileSync } from 'node:fs';
       const { pid } = spawn(process.execPath, ['-e', '${hang}'], { detached: true });
       writeFileSync('${traces}', JSON.stringify([pid, process.env.TMPDIR]));
       process.kill(process.ppid, 'SIGTERM');`),
-    'c.test.js': uvuFile("test('too late', () => {});"),
+    'c.test.ts': uvuFile("test('too late', () => {});"),
   });
   const { code, lines } = await run(folder, '--jobs', '1');
-  assert.equal(lines.slice(-2), ['not run, cut off: b.test.js', '1 passed, 0 failed']);
+  assert.equal(lines.slice(-2), ['not run, cut off: b.test.ts', '1 passed, 0 failed']);
   assert.is(code, 1);
   const [pid, temporary] = JSON.parse(readFileSync(traces, 'utf8'));
   assert.not.ok(isRunning(pid));
@@ -235,23 +235,23 @@ test('a signal cuts a part off without a verdict, and leaves nothing of it', asy
 });
 
 test('coverage has the lines of the source that a file ran as a whole', async () => {
-  const asserts = new URL('../../src/runtime/base/assert.js', import.meta.url);
+  const asserts = new URL('../../src/runtime/base/assert.ts', import.meta.url);
   const calling = (call: string) =>
     uvuFile(`import { must } from '${asserts}'; test('must', () => { ${call} });`);
   const folder = write('covered', {
     'package.json': '{"type":"module"}',
-    'passes.test.js': calling("must(1, 'is there');"),
-    'throws.test.js': calling("try { must(undefined, 'is there'); } catch (error) { void error; }"),
+    'passes.test.ts': calling("must(1, 'is there');"),
+    'throws.test.ts': calling("try { must(undefined, 'is there'); } catch (error) { void error; }"),
   });
   await run(folder, '--coverage', join(folder, 'lines'));
   const coverage = new Map(readCoverage(join(folder, 'lines')));
   const file = 'runtime/base/assert.ts';
-  const source = readFileSync(new URL(`../../../src/${file}`, import.meta.url), 'utf8').split('\n');
+  const source = readFileSync(new URL(`../../src/${file}`, import.meta.url), 'utf8').split('\n');
   const textOf = (part: string): string =>
     [...(coverage.get(part)?.get(file) ?? [])].map((line) => source[line - 1]).join('\n');
-  assert.match(textOf('passes.test.js'), 'return value;');
-  assert.not.match(textOf('passes.test.js'), 'throw ');
-  assert.match(textOf('throws.test.js'), 'throw ');
+  assert.match(textOf('passes.test.ts'), 'return value;');
+  assert.not.match(textOf('passes.test.ts'), 'throw ');
+  assert.match(textOf('throws.test.ts'), 'throw ');
 });
 
 test('refuses an option that it does not know with exit code 2', async () => {

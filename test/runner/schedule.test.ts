@@ -4,16 +4,16 @@ import { dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { type Costs, recordCosts, withCosts } from './costs.js';
-import { fileEnding, noCounts } from './counts.js';
-import { findTestFiles, testRoot } from './discover.js';
-import { repository } from './execute.js';
-import type { Part, PartResult } from './part.js';
-import { Passes } from './passes.js';
-import { chooseQuick } from './quick.js';
-import { failUnfinished, longestFirst, runParts } from './schedule.js';
-import { ciSuites, dailySuites, needsOfCi, nightlySuites } from './suites.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { type Costs, recordCosts, withCosts } from './costs.ts';
+import { fileEnding, noCounts } from './counts.ts';
+import { findTestFiles, testRoot } from './discover.ts';
+import { repository } from './execute.ts';
+import type { Part, PartResult } from './part.ts';
+import { Passes } from './passes.ts';
+import { chooseQuick } from './quick.ts';
+import { failUnfinished, longestFirst, runParts } from './schedule.ts';
+import { ciSuites, dailySuites, needsOfCi, nightlySuites } from './suites.ts';
 
 function partOf(name: string, seconds: number, traits: Partial<Part> = {}): Part {
   return { name, seconds, command: [], kind: 'tests', category: 'shared', ...traits };
@@ -60,7 +60,7 @@ test('test:all runs every test file once', () => {
   assert.equal(
     commands
       .flat()
-      .filter((word) => word.endsWith('.test.js'))
+      .filter((word) => word.endsWith('.test.ts'))
       .sort(),
     paths.sort(),
   );

@@ -7,8 +7,8 @@
  *
  * Under a deadline, a part starts only if it is expected to end in time.
  */
-import { noCounts } from './counts.js';
-import type { Part, PartResult } from './part.js';
+import { noCounts } from './counts.ts';
+import type { Part, PartResult } from './part.ts';
 
 export interface Machine {
   readonly jobs: number;

@@ -1,18 +1,18 @@
 /** The table of the suites of `test:all` and `test:nightly`: what each needs, and its parts with their estimated seconds. */
 import { randomInt } from 'node:crypto';
 import { join, relative, resolve, sep } from 'node:path';
-import { chaosScenarios, type ListedScenario, workloadNames } from '../../src/tools/chaos/index.js';
-import { sweeps } from '../crash/all-sweeps.js';
-import { alertNames } from '../deploy/files.js';
-import { simulatedBugs, testedBugs } from '../planted/catalog.js';
-import { chaosBugs } from '../planted/chaos-bugs.js';
-import { scenarios as releaseScenarios } from '../release/scenarios.js';
-import type { Profile } from '../simulation/swarm.js';
-import { withCosts } from './costs.js';
-import { findTestFiles, partsOf, type TestFile, testRoot } from './discover.js';
-import { repository } from './execute.js';
-import { type Need, needs } from './needs.js';
-import type { Part } from './part.js';
+import { chaosScenarios, type ListedScenario, workloadNames } from '../../src/tools/chaos/index.ts';
+import { sweeps } from '../crash/all-sweeps.ts';
+import { alertNames } from '../deploy/files.ts';
+import { simulatedBugs, testedBugs } from '../planted/catalog.ts';
+import { chaosBugs } from '../planted/chaos-bugs.ts';
+import { scenarios as releaseScenarios } from '../release/scenarios.ts';
+import type { Profile } from '../simulation/swarm.ts';
+import { withCosts } from './costs.ts';
+import { findTestFiles, partsOf, type TestFile, testRoot } from './discover.ts';
+import { repository } from './execute.ts';
+import { type Need, needs } from './needs.ts';
+import type { Part } from './part.ts';
 
 export interface Suite {
   readonly name: string;
@@ -35,7 +35,7 @@ const heavy = { category: 'heavy' } as const;
 const virtual = { category: 'virtual' } as const;
 const uvu = { kind: 'tests' } as const;
 
-/** A part that runs a compiled script, which is given by its path below `dist/test`. */
+/** A part that runs a script, which is given by its path below `test`. */
 function script(
   name: string,
   seconds: number,
@@ -75,7 +75,7 @@ function seedParts(): Part[] {
       // The test files have the seeds below.
       const from = 2_001 + at * seeds;
       const words = ['--profile', profile, '--from', `${from}`, '--seeds', `${seeds}`];
-      const command = ['simulation/main.js', ...words, '--no-shrink'];
+      const command = ['simulation/main.ts', ...words, '--no-shrink'];
       return script(`seeds/${profile}-${from}`, 60, command, virtual);
     }),
   );
@@ -95,7 +95,7 @@ function sweepParts(): Part[] {
   return inMemory.map((name) => {
     // At the default size of `npm run sweep`, one sweep can outlast a whole CI run.
     const isCostly = name.startsWith('power-cuts') || name.endsWith('-devices');
-    const command = ['sweep.js', name, '--operations', isCostly ? '10' : '50'];
+    const command = ['sweep.ts', name, '--operations', isCostly ? '10' : '50'];
     const isOnRealFiles =
       name === 'fault-pairs' || name === 'cluster-lives' || name.startsWith('model-');
     return script(`sweeps/${name}`, 120, command, isOnRealFiles ? heavy : virtual);
@@ -106,10 +106,10 @@ function diskParts(): Part[] {
   return [
     ...sweepsOnDisks.map((name) => {
       // One life and one round on each kind of disk.
-      return script(`disks/${name}`, 180, ['sweep.js', name, '--operations', '100']);
+      return script(`disks/${name}`, 180, ['sweep.ts', name, '--operations', '100']);
     }),
-    script('disks/copy-steps', 400, ['crash/copy-steps.js'], uvu),
-    script('disks/full-cluster', 120, ['crash/full-cluster.js'], uvu),
+    script('disks/copy-steps', 400, ['crash/copy-steps.ts'], uvu),
+    script('disks/full-cluster', 120, ['crash/full-cluster.ts'], uvu),
   ];
 }
 
@@ -122,7 +122,7 @@ function plantedParts(): Part[] {
   return kinds.flatMap(({ kind, bugs, size, traits }) =>
     Array.from({ length: Math.ceil(bugs.length / size) }, (_, at) => {
       const names = bugs.slice(at * size, (at + 1) * size).map(({ name }) => name);
-      const command = ['planted.js', '--jobs', '1', ...names];
+      const command = ['planted.ts', '--jobs', '1', ...names];
       const name = `planted/${kind}-${at + 1}`;
       return script(name, 180, command, { ...traits, failsAssertions: true });
     }),
@@ -137,7 +137,12 @@ function chaosPart(suite: string, scenario: ListedScenario, flags: readonly stri
   const { name } = scenario;
   const seed = `${playedScenarios.indexOf(scenario)}`;
   const words = ['chaos', 'run', name, '--seed', seed, '--page', `dist/chaos-${name}.html`];
-  return script(`${suite}/${name}`, 40, ['../bundle/admin/cli/main.js', ...words, ...flags], heavy);
+  return script(
+    `${suite}/${name}`,
+    40,
+    ['../dist/bundle/admin/cli/main.js', ...words, ...flags],
+    heavy,
+  );
 }
 
 /** The first two always run. `overwrites` is costly, and takes the turn where a scenario needs it. */
@@ -160,7 +165,7 @@ function shortChaosParts(): Part[] {
 
 function operationParts(): Part[] {
   const part = (name: string, pattern: string): Part =>
-    script(`operations/${name}`, 90, ['deploy/operations.js', pattern], { ...uvu, ...heavy });
+    script(`operations/${name}`, 90, ['deploy/operations.ts', pattern], { ...uvu, ...heavy });
   return [
     part('manual', 'dashboard|tutorial|every alert'),
     ...alertNames.map((name) => part(name, `^${name} `)),
@@ -171,13 +176,13 @@ function operationParts(): Part[] {
 function releaseParts(): Part[] {
   const kinds = new Set(Object.keys(releaseScenarios).map((name) => name.replace(/:.*/, '')));
   return [...kinds].map((kind) => {
-    return script(`release/${kind}`, 180, ['release/main.js', `${kind}:`], heavy);
+    return script(`release/${kind}`, 180, ['release/main.ts', `${kind}:`], heavy);
   });
 }
 
 function changingParts(): Part[] {
   return ['replicas', 'connect'].map((form) =>
-    script(`changing/${form}`, 180, [`promises/${form}-changing.js`], uvu),
+    script(`changing/${form}`, 180, [`promises/${form}-changing.ts`], uvu),
   );
 }
 
@@ -210,12 +215,12 @@ function sanitizerParts(): Part[] {
 function windowsParts(): Part[] {
   const part = (name: string, ...command: string[]): Part =>
     script(`windows/${name}`, 240, command, { ...uvu, ...heavy });
-  const underWine = (name: string, file: string) => part(name, 'windows/under-wine.js', file);
+  const underWine = (name: string, file: string) => part(name, 'windows/under-wine.ts', file);
   return [
-    ...['plain', 'memory', 'shared'].map((form) => underWine(form, `promises/${form}.test.js`)),
-    underWine('kills', 'crash/kill.test.js'),
-    underWine('stores', 'windows/stores.js'),
-    part('across', 'windows/across.js'),
+    ...['plain', 'memory', 'shared'].map((form) => underWine(form, `promises/${form}.test.ts`)),
+    underWine('kills', 'crash/kill.test.ts'),
+    underWine('stores', 'windows/stores.ts'),
+    part('across', 'windows/across.ts'),
   ];
 }
 
@@ -223,13 +228,13 @@ function windowsParts(): Part[] {
 function darwinParts(): Part[] {
   const twin = join(repository, 'native', 'test', 'darwin-twin.mjs');
   const files = {
-    twin: 'darwin/twin.js',
-    plain: 'promises/plain.test.js',
-    replicas: 'promises/replicas.test.js',
-    shared: 'promises/shared.test.js',
-    model: 'model/model.test.js',
-    kills: 'crash/kill.test.js',
-    'power-cuts': 'crash/drive-cuts.test.js',
+    twin: 'darwin/twin.ts',
+    plain: 'promises/plain.test.ts',
+    replicas: 'promises/replicas.test.ts',
+    shared: 'promises/shared.test.ts',
+    model: 'model/model.test.ts',
+    kills: 'crash/kill.test.ts',
+    'power-cuts': 'crash/drive-cuts.test.ts',
   };
   return Object.entries(files).map(([name, file]) => {
     const command = [process.execPath, twin, join(testRoot, file)];
@@ -290,12 +295,12 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     { name: 'planted', parts: plantedParts() },
     { name: 'whole-chaos', parts: playedScenarios.map((one) => chaosPart('whole-chaos', one, [])) },
     { name: 'operations', parts: operationParts(), needs: [needs.prometheus] },
-    single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuHeavy),
-    single('archive-load', 150, ['store/backup/archive/under-load.js'], heavy),
-    single('bench', 180, ['bench/long-suites.js'], uvuHeavy, { uses: [etcd, h2load] }),
+    single('archive', 120, ['store/backup/archive/on-nodes.ts'], uvuHeavy),
+    single('archive-load', 150, ['store/backup/archive/under-load.ts'], heavy),
+    single('bench', 180, ['bench/long-suites.ts'], uvuHeavy, { uses: [etcd, h2load] }),
     single('ecosystem', 300, [], { ...heavy, command: ['npm', 'run', 'test:ecosystem'] }),
-    single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
-    single('scale', 240, ['simulation/nodes/scale.js'], scale),
+    single('fuzz', 120, ['network/rpc/bare-server.test.ts'], fuzz),
+    single('scale', 240, ['simulation/nodes/scale.ts'], scale),
     { name: 'native', parts: [patches], needs: [compiler] },
     { name: 'emulated', parts: [emulated], needs: [compiler, needs.simde] },
     { name: 'windows', parts: windowsParts(), needs: [needs.wine, needs.mingw, needs.windowsNode] },
@@ -305,10 +310,10 @@ export function nightlySuites(histories: string | undefined): Suite[] {
       needs: [compiler, needs.zig],
       uses: [fileSystems, mounts],
     },
-    single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
-    single('console', 480, ['tools/console/browser.js'], heavy, { needs: [needs.chromium] }),
-    single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),
-    single('kubernetes', 360, ['deploy/kubernetes.js'], uvuHeavy, {
+    single('histories', 30, ['histories.ts', histories ?? ''], {}, { needs: [published] }),
+    single('console', 480, ['tools/console/browser.ts'], heavy, { needs: [needs.chromium] }),
+    single('s3', 60, ['store/backup/archive/bucket.test.ts'], weed, { needs: [needs.seaweed] }),
+    single('kubernetes', 360, ['deploy/kubernetes.ts'], uvuHeavy, {
       needs: [needs.kubernetes, needs.sandboxes, needs.namespaces, needs.history, etcd, openssl],
     }),
   ];
@@ -318,7 +323,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
 export function scriptsOfSuites(): string[] {
   const parts = [...dailySuites(), ...nightlySuites(undefined)].flatMap((suite) => suite.parts);
   return parts
-    .flatMap(({ command }) => command.filter((word) => word.endsWith('.js')))
+    .flatMap(({ command }) => command.filter((word) => word.endsWith('.ts')))
     .map((word) => relative(testRoot, resolve(testRoot, word)).replaceAll(sep, '/'))
-    .map((name) => `test/${name.replace(/\.js$/, '.ts')}`);
+    .map((name) => `test/${name}`);
 }

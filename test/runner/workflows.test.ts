@@ -4,9 +4,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testRoot } from './discover.js';
-import { repository } from './execute.js';
-import { describeNeed, isMet, needs } from './needs.js';
+import { testRoot } from './discover.ts';
+import { repository } from './execute.ts';
+import { describeNeed, isMet, needs } from './needs.ts';
 
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
 const paths = readdirSync(join(repository, '.github/workflows')).map((name) => {
@@ -82,7 +82,7 @@ test('tests and tarball run on macOS and Windows, with the Node.js of the packag
 });
 
 function listed(...words: readonly string[]): string[] {
-  const command = [join(testRoot, 'all.js'), '--list', ...words];
+  const command = [join(testRoot, 'all.ts'), '--list', ...words];
   const { status, stdout, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8' });
   assert.is(status, 0, stderr);
   return stdout.match(/(?<=^ *\d+ s {2})\S+/gm) ?? [];

@@ -5,11 +5,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { deno, describeNeed, isMet, needs } from '../runner/needs.js';
-import { type Register, testLinux } from '../runner/skip.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { deno, describeNeed, isMet, needs } from '../runner/needs.ts';
+import { type Register, testLinux } from '../runner/skip.ts';
 
-const bundle = new URL('../../bundle/index.js', import.meta.url);
+const bundle = new URL('../../dist/bundle/index.js', import.meta.url);
 
 const program = `
   import assert from 'node:assert/strict';

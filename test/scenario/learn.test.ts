@@ -15,11 +15,11 @@ import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.js';
-import { patient } from '../promises/access.js';
-import { NodeWorld } from '../worlds/nodes.js';
+import { connect } from '../../src/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.ts';
+import { patient } from '../promises/access.ts';
+import { NodeWorld } from '../worlds/nodes.ts';
 
 const forms = ['embedded', 'on nodes'] as const;
 type Form = (typeof forms)[number];
@@ -248,7 +248,7 @@ async function sellOut(shop: Shop): Promise<void> {
   assert.equal(await shop.stop('SIGTERM'), { code: 0, errors: '' });
 }
 
-/** An argument chooses the tests of the two forms: `node learn.test.js 'QUEUE.*nodes'`. */
+/** An argument chooses the tests of the two forms: `node learn.test.ts 'QUEUE.*nodes'`. */
 function check(name: string, run: () => Promise<void>): void {
   if (new RegExp(process.argv[2] ?? '').test(name)) test(name, run);
 }

@@ -21,7 +21,7 @@ import { build, transformSync } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'themis-package-')));
 const consumer = join(folder, 'consumer');
 const installed = join(consumer, 'node_modules', 'themis-engine');

@@ -4,8 +4,8 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.ts';
 
 const readme = pages.get('README.md') ?? '';
 

@@ -1,13 +1,13 @@
 /** docs/reference has every option, setting and error code, with the values of the code. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errorCodes } from '../../src/runtime/base/errors.js';
-import { type Option, optionTable, rangeText } from '../../src/runtime/config/index.js';
-import { commands } from '../../src/tools/cli/commands.js';
-import { flagDescription, flagName } from '../../src/tools/cli/common/flag.js';
-import { nodeEngineFlags, nodeFlags } from '../../src/tools/cli/node/flags.js';
-import { fieldsOf } from '../manual/api-page.js';
-import { pages } from '../manual/pages.js';
+import { errorCodes } from '../../src/runtime/base/errors.ts';
+import { type Option, optionTable, rangeText } from '../../src/runtime/config/index.ts';
+import { commands } from '../../src/tools/cli/commands.ts';
+import { flagDescription, flagName } from '../../src/tools/cli/common/flag.ts';
+import { nodeEngineFlags, nodeFlags } from '../../src/tools/cli/node/flags.ts';
+import { fieldsOf } from '../manual/api-page.ts';
+import { pages } from '../manual/pages.ts';
 
 function section(page: string, heading: string): string {
   return pages.get(`docs/${page}.md`)?.split(`# ${heading}\n`)[1]?.split('\n## ')[0] ?? '';

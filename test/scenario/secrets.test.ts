@@ -3,12 +3,12 @@ import { readdirSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, openMemory, restore, startNode } from '../../src/index.js';
-import { withoutSecrets } from '../../src/runtime/base/index.js';
-import { EventLog } from '../../src/runtime/events/index.js';
-import { nodeClock } from '../../src/runtime/io/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { Machine } from '../tools/cli/in-process.js';
+import { connect, open, openMemory, restore, startNode } from '../../src/index.ts';
+import { withoutSecrets } from '../../src/runtime/base/index.ts';
+import { EventLog } from '../../src/runtime/events/index.ts';
+import { nodeClock } from '../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { Machine } from '../tools/cli/in-process.ts';
 
 const secret = 'hunter2';
 const host = '127.0.0.1:1';

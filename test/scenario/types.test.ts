@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { isLesson, pages as manual, root } from '../manual/pages.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { isLesson, pages as manual, root } from '../manual/pages.ts';
 
 /** Diagnostics of the compiler for the files. */
 function compile(files: Readonly<Record<string, string>>, ...flags: string[]): string {

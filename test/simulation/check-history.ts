@@ -4,8 +4,8 @@ import {
   type HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../src/tools/checker/index.js';
-import { operationsOf } from '../../src/tools/checker/linearizability/history.js';
+} from '../../src/tools/checker/index.ts';
+import { operationsOf } from '../../src/tools/checker/linearizability/history.ts';
 
 const checkSteps = 300_000;
 

@@ -3,19 +3,19 @@
  * starts and crashes them, and tells the oracles what they do.
  */
 
-import type { Membership } from '../../src/protocols/consensus/index.js';
-import { codeOf, messageOf } from '../../src/runtime/base/index.js';
-import type { Random, RandomStream } from '../../src/runtime/io/index.js';
-import type { Kernel } from '../../src/runtime/kernel/index.js';
-import { firstMembership } from '../../src/store/core/log/first-group.js';
-import { MemoryFileSystem } from '../doubles/index.js';
-import type { Oracles } from './oracles.js';
-import type { Scheduler } from './scheduler.js';
-import { SimClock } from './sim-clock.js';
-import { SimNetwork } from './sim-network.js';
-import { type NodeAround, SimNode } from './sim-node.js';
-import type { Swarm } from './swarm.js';
-import type { Trace } from './trace.js';
+import type { Membership } from '../../src/protocols/consensus/index.ts';
+import { codeOf, messageOf } from '../../src/runtime/base/index.ts';
+import type { Random, RandomStream } from '../../src/runtime/io/index.ts';
+import type { Kernel } from '../../src/runtime/kernel/index.ts';
+import { firstMembership } from '../../src/store/core/log/first-group.ts';
+import { MemoryFileSystem } from '../doubles/index.ts';
+import type { Oracles } from './oracles.ts';
+import type { Scheduler } from './scheduler.ts';
+import { SimClock } from './sim-clock.ts';
+import { SimNetwork } from './sim-network.ts';
+import { type NodeAround, SimNode } from './sim-node.ts';
+import type { Swarm } from './swarm.ts';
+import type { Trace } from './trace.ts';
 
 /** A place for a node: its disk outlives the processes that run on it. */
 export interface Place {

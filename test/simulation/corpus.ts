@@ -2,7 +2,7 @@
  * Seeds that found a defect, to be run for ever. A change of what seeds decide makes another run of
  * them; they stay as more seeds, and the defect has a directed test beside.
  */
-import type { Profile } from './swarm.js';
+import type { Profile } from './swarm.ts';
 
 export interface CorpusSeed {
   readonly seed: number;

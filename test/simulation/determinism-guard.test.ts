@@ -1,7 +1,7 @@
 /** Nothing in a simulation can ask the machine, and afterwards everybody can again. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withoutMachine } from './determinism-guard.js';
+import { withoutMachine } from './determinism-guard.ts';
 
 const calls: readonly [string, () => unknown][] = [
   ['now', () => Date.now()],

@@ -1,5 +1,5 @@
 /** Reports each entry that a replica removes from its log: none of them may be committed. */
-import type { GroupObserver, GroupReplica } from '../../src/protocols/consensus/index.js';
+import type { GroupObserver, GroupReplica } from '../../src/protocols/consensus/index.ts';
 
 interface SeenLog {
   lastIndex: number;

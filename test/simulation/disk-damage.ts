@@ -6,9 +6,9 @@
  * and only the blocks after it prove otherwise. So a stale block is never the last one of a file.
  */
 
-import { isZero } from '../../src/runtime/base/index.js';
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import type { MemoryFileSystem } from '../doubles/index.js';
+import { isZero } from '../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import type { MemoryFileSystem } from '../doubles/index.ts';
 
 const blockBytes = 4_096;
 

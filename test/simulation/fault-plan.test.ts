@@ -1,9 +1,9 @@
 /** Faults are numbered, and one that is left out changes nothing about the others. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { FaultPlan } from './fault-plan.js';
-import { Scheduler } from './scheduler.js';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { FaultPlan } from './fault-plan.ts';
+import { Scheduler } from './scheduler.ts';
 
 function happened(wanted: readonly number[] | null): string[] {
   const scheduler = new Scheduler();

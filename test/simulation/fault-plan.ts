@@ -2,8 +2,8 @@
  * When faults happen. Each has a number and random numbers of its own, so that one that is left out
  * changes nothing about the others: a failing seed is shrunk by leaving out faults.
  */
-import type { Random, RandomStream } from '../../src/runtime/io/index.js';
-import type { Scheduler } from './scheduler.js';
+import type { Random, RandomStream } from '../../src/runtime/io/index.ts';
+import type { Scheduler } from './scheduler.ts';
 
 export class FaultPlan {
   readonly #scheduler: Scheduler;

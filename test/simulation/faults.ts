@@ -2,13 +2,13 @@
  * The faults of a simulation: what happens to nodes, disks, clocks and links, and what an operator
  * does meanwhile. Half of them look for a leader: there most can go wrong.
  */
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import type { Cluster, Place } from './cluster.js';
-import { damage, damageRecent } from './disk-damage.js';
-import type { FaultPlan } from './fault-plan.js';
-import type { Scheduler } from './scheduler.js';
-import { type Moment, moments } from './sim-node.js';
-import type { Swarm } from './swarm.js';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import type { Cluster, Place } from './cluster.ts';
+import { damage, damageRecent } from './disk-damage.ts';
+import type { FaultPlan } from './fault-plan.ts';
+import type { Scheduler } from './scheduler.ts';
+import { type Moment, moments } from './sim-node.ts';
+import type { Swarm } from './swarm.ts';
 
 export class Faults {
   readonly #cluster: Cluster;

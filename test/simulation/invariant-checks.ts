@@ -2,8 +2,8 @@
  * Calls `checkInvariants` after every step of a node's consensus and log. The steps are wrapped
  * from outside, so that every level of the simulator has the checks and production has no hook.
  */
-import { PaxosNode } from '../../src/protocols/consensus/index.js';
-import { Log, LogLoop } from '../../src/storage/wal/index.js';
+import { PaxosNode } from '../../src/protocols/consensus/index.ts';
+import { Log, LogLoop } from '../../src/storage/wal/index.ts';
 
 interface Checked {
   checkInvariants(): void;

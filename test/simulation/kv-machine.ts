@@ -3,8 +3,8 @@
  * answered. Its snapshots are files of the node's disk, and travel to members in parts.
  */
 
-import type { GroupListener } from '../../src/cluster/replica/driver/driven-group.js';
-import type { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
+import type { GroupListener } from '../../src/cluster/replica/driver/driven-group.ts';
+import type { NodeDriver } from '../../src/cluster/replica/driver/node-driver.ts';
 import {
   type BaseRecord,
   decodeMembership,
@@ -18,10 +18,10 @@ import {
   type SnapshotPart,
   type SnapshotProgress,
   WriteSessionTable,
-} from '../../src/protocols/consensus/index.js';
-import { bufferOf, codeOf } from '../../src/runtime/base/index.js';
-import { type FileSystem, readWhole, type Timers, writeWhole } from '../../src/runtime/io/index.js';
-import type { Kernel } from '../../src/runtime/kernel/index.js';
+} from '../../src/protocols/consensus/index.ts';
+import { bufferOf, codeOf } from '../../src/runtime/base/index.ts';
+import { type FileSystem, readWhole, type Timers, writeWhole } from '../../src/runtime/io/index.ts';
+import type { Kernel } from '../../src/runtime/kernel/index.ts';
 
 export type Command =
   | { readonly f: 'put'; readonly key: string; readonly value: string }

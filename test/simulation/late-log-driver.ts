@@ -2,7 +2,7 @@
  * A log that says late what it has done: in between, things are durable and nobody knows, which is
  * when a crash teaches most.
  */
-import type { LogDriver } from '../../src/storage/wal/index.js';
+import type { LogDriver } from '../../src/storage/wal/index.ts';
 
 export class LateLogDriver implements LogDriver {
   readonly #inner: LogDriver;

@@ -1,7 +1,7 @@
 /**
  * The simulator, behind `npm run simulate`:
  *
- *   node dist/test/simulation/main.js [--seed n | --seeds n [--from n]] [--profile name]
+ *   node test/simulation/main.ts [--seed n | --seeds n [--from n]] [--profile name]
  *                                     [--faults a,b,...] [--trace] [--no-shrink] [--probes]
  *
  * Exit code 0: all seeds passed. 1: one failed; it is told with the command that repeats it.
@@ -9,12 +9,12 @@
  */
 
 import { parseArgs } from 'node:util';
-import { reachedProbes } from '../../src/runtime/base/index.js';
-import { holdDist } from '../runner/hold-dist.js';
-import { shrink } from './shrink.js';
-import { atTask, simulate } from './simulation.js';
-import type { SimulationOptions, SimulationResult } from './simulation-result.js';
-import { isProfile, type Profile, profiles } from './swarm.js';
+import { reachedProbes } from '../../src/runtime/base/index.ts';
+import { holdDist } from '../runner/hold-dist.ts';
+import { shrink } from './shrink.ts';
+import { atTask, simulate } from './simulation.ts';
+import type { SimulationOptions, SimulationResult } from './simulation-result.ts';
+import { isProfile, type Profile, profiles } from './swarm.ts';
 
 const shrinkRunsMax = 80;
 const progressMs = 5_000;

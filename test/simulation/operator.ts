@@ -1,7 +1,7 @@
 /** The cluster's operator: adds new nodes, and those that lost their disk. */
-import type { Cluster } from './cluster.js';
-import type { Scheduler } from './scheduler.js';
-import type { Swarm } from './swarm.js';
+import type { Cluster } from './cluster.ts';
+import type { Scheduler } from './scheduler.ts';
+import type { Swarm } from './swarm.ts';
 
 const roundMs = 150;
 

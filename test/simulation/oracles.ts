@@ -3,7 +3,7 @@
  * sentence that begins with its name and describes the violation. Time here is the true one, which
  * no node can read.
  */
-import type { Entry, GroupRole, MemberName } from '../../src/protocols/consensus/index.js';
+import type { Entry, GroupRole, MemberName } from '../../src/protocols/consensus/index.ts';
 
 interface AppliedEntry {
   readonly chain: number;

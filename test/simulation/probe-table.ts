@@ -1,7 +1,7 @@
 /** For each code probe, the test file that must reach it, or `chaos` if a scenario names it. */
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Probe, probes, reachedProbes } from '../../src/runtime/base/index.js';
+import { type Probe, probes, reachedProbes } from '../../src/runtime/base/index.ts';
 
 const nodes = 'simulation/nodes/nodes-seeds';
 

@@ -1,6 +1,6 @@
 /** Invariants after all faults are healed. */
-import type { Cluster } from './cluster.js';
-import type { Swarm } from './swarm.js';
+import type { Cluster } from './cluster.ts';
+import type { Swarm } from './swarm.ts';
 
 /** Why not everything has recovered, or null. */
 export function whyUnsettled({ places }: Cluster, groups: number): string | null {

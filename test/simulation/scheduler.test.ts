@@ -1,8 +1,8 @@
 /** Virtual time: order, microtasks in between, and an end to going round in circles. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Scheduler } from './scheduler.js';
-import { atTask } from './simulation.js';
+import { Scheduler } from './scheduler.ts';
+import { atTask } from './simulation.ts';
 
 test('things happen in the order of their time, then of being planned', () => {
   const scheduler = new Scheduler();

@@ -1,9 +1,9 @@
 /** Tests that run seeds of a profile. One that fails prints the command that repeats it. */
 import * as assert from 'uvu/assert';
-import type { Register } from '../contract/register.js';
-import { atTask, simulate } from './simulation.js';
-import type { SimulationResult } from './simulation-result.js';
-import type { Profile } from './swarm.js';
+import type { Register } from '../contract/register.ts';
+import { atTask, simulate } from './simulation.ts';
+import type { SimulationResult } from './simulation-result.ts';
+import type { Profile } from './swarm.ts';
 
 export interface SeedTests {
   readonly profile: Profile;

@@ -7,9 +7,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testProbes } from './probe-table.js';
-import { mustPass, testSeeds } from './seed-tests.js';
-import { atTask, simulate } from './simulation.js';
+import { testProbes } from './probe-table.ts';
+import { mustPass, testSeeds } from './seed-tests.ts';
+import { atTask, simulate } from './simulation.ts';
 
 const what = 'they break nothing and recover';
 testSeeds(test, what, { profile: 'swarm', seeds: 40, batch: 40, twiceEvery: 10 });

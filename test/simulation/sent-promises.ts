@@ -1,5 +1,5 @@
 /** Reads the promises in a packet that a node sends: what it told others must survive its crash. */
-import { typeNumbers } from '../../src/protocols/consensus/message-body.js';
+import { typeNumbers } from '../../src/protocols/consensus/message-body.ts';
 
 /** Offsets in a message: src/protocols/consensus/message-codec.ts. */
 const lengthAt = 4;

@@ -1,8 +1,8 @@
 /** Shrinking keeps only the faults that a failure needs, and takes few runs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../src/runtime/io/index.js';
-import { shrink } from './shrink.js';
+import { seededRandom } from '../../src/runtime/io/index.ts';
+import { shrink } from './shrink.ts';
 
 const all = Array.from({ length: 40 }, (_, i) => i);
 

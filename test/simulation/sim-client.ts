@@ -4,17 +4,17 @@
  * answered in time may have taken effect, and its client goes on as another one.
  */
 
-import { entryKinds } from '../../src/protocols/consensus/index.js';
-import type { RandomStream } from '../../src/runtime/io/index.js';
+import { entryKinds } from '../../src/protocols/consensus/index.ts';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
 import type {
   HistoryRecorder,
   KeyValueInput,
   KeyValueOutput,
-} from '../../src/tools/checker/index.js';
-import type { Command } from './kv-machine.js';
-import type { Oracles } from './oracles.js';
-import type { Happening, Scheduler } from './scheduler.js';
-import type { SimNode } from './sim-node.js';
+} from '../../src/tools/checker/index.ts';
+import type { Command } from './kv-machine.ts';
+import type { Oracles } from './oracles.ts';
+import type { Happening, Scheduler } from './scheduler.ts';
+import type { SimNode } from './sim-node.ts';
 
 export interface ClientAround {
   readonly scheduler: Scheduler;

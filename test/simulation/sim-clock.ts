@@ -1,6 +1,6 @@
 /** Time as a node sees it: a rate of its own, and pauses in which nothing rings. */
-import type { Clock, TimerHandle, Timers } from '../../src/runtime/io/index.js';
-import type { Scheduler } from './scheduler.js';
+import type { Clock, TimerHandle, Timers } from '../../src/runtime/io/index.ts';
+import type { Scheduler } from './scheduler.ts';
 
 export class SimClock implements Clock {
   readonly #scheduler: Scheduler;

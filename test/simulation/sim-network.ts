@@ -2,8 +2,8 @@
  * The network: packets of encoded bytes are lost, doubled, delayed, overtaken and garbled; links
  * are cut one way or both, clogged for a while, and whole parts of the cluster parted.
  */
-import type { RandomStream, Transport } from '../../src/runtime/io/index.js';
-import type { Scheduler } from './scheduler.js';
+import type { RandomStream, Transport } from '../../src/runtime/io/index.ts';
+import type { Scheduler } from './scheduler.ts';
 
 export interface NetworkFaults {
   /** Factor on all time-outs of nodes, and on the times of faults: 1 for those of production. */

@@ -3,8 +3,8 @@
  * memory file system, a clock and a network of the simulation.
  */
 
-import { type FitnessBounds, fitnessBounds } from '../../src/cluster/replica/driver/fitness.js';
-import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.js';
+import { type FitnessBounds, fitnessBounds } from '../../src/cluster/replica/driver/fitness.ts';
+import { NodeDriver } from '../../src/cluster/replica/driver/node-driver.ts';
 import {
   type ConnectivityTiming,
   type ConsensusTiming,
@@ -16,25 +16,25 @@ import {
   type GroupRole,
   type MemberName,
   type Membership,
-} from '../../src/protocols/consensus/index.js';
-import { codeOf, ThemisError } from '../../src/runtime/base/index.js';
-import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import type { Kernel } from '../../src/runtime/kernel/index.js';
-import { Log, LogInlineDriver, logControlWords } from '../../src/storage/wal/index.js';
-import { firstGroup } from '../../src/store/core/log/first-group.js';
-import { readJournalEntries } from '../../src/store/core/log/journal-changes.js';
-import { reviveGroup } from '../../src/store/core/log/journal-recovery.js';
-import { type StartedLog, startLog } from '../../src/store/core/log/log-service.js';
-import { FaultyFileSystem } from '../doubles/index.js';
-import { DiscardWatch } from './discard-watch.js';
-import { KvMachine } from './kv-machine.js';
-import { LateLogDriver } from './late-log-driver.js';
-import { logMemoryOf } from './log-memory.js';
-import type { Scheduler } from './scheduler.js';
-import { promisesIn } from './sent-promises.js';
-import type { SimClock } from './sim-clock.js';
-import type { SimNetwork } from './sim-network.js';
-import type { Swarm } from './swarm.js';
+} from '../../src/protocols/consensus/index.ts';
+import { codeOf, ThemisError } from '../../src/runtime/base/index.ts';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.ts';
+import type { Kernel } from '../../src/runtime/kernel/index.ts';
+import { Log, LogInlineDriver, logControlWords } from '../../src/storage/wal/index.ts';
+import { firstGroup } from '../../src/store/core/log/first-group.ts';
+import { readJournalEntries } from '../../src/store/core/log/journal-changes.ts';
+import { reviveGroup } from '../../src/store/core/log/journal-recovery.ts';
+import { type StartedLog, startLog } from '../../src/store/core/log/log-service.ts';
+import { FaultyFileSystem } from '../doubles/index.ts';
+import { DiscardWatch } from './discard-watch.ts';
+import { KvMachine } from './kv-machine.ts';
+import { LateLogDriver } from './late-log-driver.ts';
+import { logMemoryOf } from './log-memory.ts';
+import type { Scheduler } from './scheduler.ts';
+import { promisesIn } from './sent-promises.ts';
+import type { SimClock } from './sim-clock.ts';
+import type { SimNetwork } from './sim-network.ts';
+import type { Swarm } from './swarm.ts';
 
 const segmentBytes = 128 * 1024;
 const sessionsMax = 8;

@@ -1,8 +1,8 @@
 /** The options and the result of a simulation. */
-import type { EngineSwarm } from './engine/engine-swarm.js';
-import type { NodesSwarm } from './nodes/nodes-swarm.js';
-import type { Profile, Swarm } from './swarm.js';
-import type { ValuesSwarm } from './values/values-swarm.js';
+import type { EngineSwarm } from './engine/engine-swarm.ts';
+import type { NodesSwarm } from './nodes/nodes-swarm.ts';
+import type { Profile, Swarm } from './swarm.ts';
+import type { ValuesSwarm } from './values/values-swarm.ts';
 
 export interface SimulationOptions {
   readonly seed: number;

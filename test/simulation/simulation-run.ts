@@ -1,10 +1,10 @@
 /** The common parts of simulations: a scheduler, a trace, a plan of faults, the first failure. */
-import { failedAssertions } from '../../src/runtime/base/assert.js';
-import { type Random, seededRandom } from '../../src/runtime/io/index.js';
-import { FaultPlan } from './fault-plan.js';
-import { Scheduler } from './scheduler.js';
-import type { SimulationOptions, SimulationResult } from './simulation-result.js';
-import { Trace } from './trace.js';
+import { failedAssertions } from '../../src/runtime/base/assert.ts';
+import { type Random, seededRandom } from '../../src/runtime/io/index.ts';
+import { FaultPlan } from './fault-plan.ts';
+import { Scheduler } from './scheduler.ts';
+import type { SimulationOptions, SimulationResult } from './simulation-result.ts';
+import { Trace } from './trace.ts';
 
 /** Simulations run one after the other. */
 let newest: SimulationRun | null = null;

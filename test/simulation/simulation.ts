@@ -5,31 +5,31 @@
  * real.
  */
 
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import { type Kernel, type LoadedKernel, loadKernel } from '../../src/runtime/kernel/index.js';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import { type Kernel, type LoadedKernel, loadKernel } from '../../src/runtime/kernel/index.ts';
 import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../src/tools/checker/index.js';
-import { ArchiveSimulation } from './archive/archive-simulation.js';
-import { checkHistory } from './check-history.js';
-import { Cluster } from './cluster.js';
-import { withoutMachine } from './determinism-guard.js';
-import { simulateEngine } from './engine/engine-simulation.js';
-import { Faults } from './faults.js';
-import { withInvariants } from './invariant-checks.js';
-import { NodesSimulation } from './nodes/nodes-simulation.js';
-import { Operator } from './operator.js';
-import { Oracles } from './oracles.js';
-import { excessOf, whyUnsettled } from './recovery.js';
-import { simulateSagas } from './sagas/saga-simulation.js';
-import { SimClient } from './sim-client.js';
-import type { SimulationOptions, SimulationResult } from './simulation-result.js';
-import { SimulationRun } from './simulation-run.js';
-import { type Swarm, swarmOf } from './swarm.js';
-import { simulateTransactions } from './transactions/transaction-simulation.js';
-import { ValuesSimulation } from './values/values-simulation.js';
+} from '../../src/tools/checker/index.ts';
+import { ArchiveSimulation } from './archive/archive-simulation.ts';
+import { checkHistory } from './check-history.ts';
+import { Cluster } from './cluster.ts';
+import { withoutMachine } from './determinism-guard.ts';
+import { simulateEngine } from './engine/engine-simulation.ts';
+import { Faults } from './faults.ts';
+import { withInvariants } from './invariant-checks.ts';
+import { NodesSimulation } from './nodes/nodes-simulation.ts';
+import { Operator } from './operator.ts';
+import { Oracles } from './oracles.ts';
+import { excessOf, whyUnsettled } from './recovery.ts';
+import { simulateSagas } from './sagas/saga-simulation.ts';
+import { SimClient } from './sim-client.ts';
+import type { SimulationOptions, SimulationResult } from './simulation-result.ts';
+import { SimulationRun } from './simulation-run.ts';
+import { type Swarm, swarmOf } from './swarm.ts';
+import { simulateTransactions } from './transactions/transaction-simulation.ts';
+import { ValuesSimulation } from './values/values-simulation.ts';
 
 const livenessMs = 40_000;
 

@@ -3,8 +3,8 @@
  * there are, each class in or out (Groce et al., Swarm Testing, ISSTA '12). Limits are tiny, so
  * that wrap-around, truncation and snapshots happen all the time.
  */
-import type { RandomStream } from '../../src/runtime/io/index.js';
-import type { NetworkFaults } from './sim-network.js';
+import type { RandomStream } from '../../src/runtime/io/index.ts';
+import type { NetworkFaults } from './sim-network.ts';
 
 export interface Swarm extends NetworkFaults {
   readonly nodes: number;

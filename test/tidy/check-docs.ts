@@ -1,7 +1,7 @@
 /** Checks on the papers around the code: layer map, links, formats, the package's file list. */
 import { dirname, join } from 'node:path/posix';
-import { groups, printLayerMap, rankOf } from './layers.js';
-import { folderOf, type Tree } from './tree.js';
+import { groups, printLayerMap, rankOf } from './layers.ts';
+import { folderOf, type Tree } from './tree.ts';
 
 const mapBlock = /<!-- layers -->\n```text\n([\s\S]*?)\n```/;
 
@@ -14,7 +14,7 @@ export function checkLayerMap(tree: Tree): string[] {
       ? []
       : [`docs/internals/DEVELOPMENT.md: the layer map must be\n${expected}`];
   const sources = [...tree.keys()].filter((path) => path.startsWith('src/'));
-  const folders = new Set(sources.filter((path) => !path.endsWith('.md')).map(folderOf));
+  const folders = new Set(sources.filter((path) => !/\.(md|json)$/.test(path)).map(folderOf));
   for (const folder of folders) {
     if (rankOf(folder) < 0) problems.push(`src/${folder}: has no line in test/tidy/layers.ts`);
   }

@@ -1,5 +1,5 @@
 /** No error vanishes without a reason, and none is judged by its message. */
-import { lineAt, type Tree, typeScriptBelow } from './tree.js';
+import { lineAt, type Tree, typeScriptBelow } from './tree.ts';
 
 const constant = /undefined|null|void 0|true|false|\d+|' ?'|\[\]|\{ ?\}/.source;
 const idle = 'ignore|nothing|noop';

@@ -1,6 +1,6 @@
 /** Checks on files as a whole: sizes, thread entries, and that each has its test. */
-import { functionsIn } from './functions.js';
-import { type SourceFile, type Tree, typeScriptBelow } from './tree.js';
+import { functionsIn } from './functions.ts';
+import { type SourceFile, type Tree, typeScriptBelow } from './tree.ts';
 
 export const fileLinesMax = 800;
 export const functionLinesMax = 70;

@@ -1,9 +1,9 @@
 /** Checks on the import graph: order of layers, cycles, indexes, dead files, unused exports. */
 import { dirname } from 'node:path/posix';
-import { scriptsOfSuites } from '../runner/suites.js';
-import { exportedValues } from './imports.js';
-import { forbidden, rankOf, workersMayImport } from './layers.js';
-import { folderOf, type SourceFile, type Tree, typeScriptBelow } from './tree.js';
+import { scriptsOfSuites } from '../runner/suites.ts';
+import { exportedValues } from './imports.ts';
+import { forbidden, rankOf, workersMayImport } from './layers.ts';
+import { folderOf, type SourceFile, type Tree, typeScriptBelow } from './tree.ts';
 
 export function checkLayers(tree: Tree): string[] {
   const problems: string[] = [];

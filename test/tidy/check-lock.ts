@@ -1,5 +1,5 @@
 /** Checks on the manifests: `npm ci` must work everywhere, and the package has one version. */
-import type { Tree } from './tree.js';
+import type { Tree } from './tree.ts';
 
 interface LockedPackage {
   readonly version?: string;

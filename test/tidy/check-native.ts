@@ -1,7 +1,7 @@
 /** Checks on the addon: the lists of its sources, and their includes. */
 import { posix } from 'node:path';
-import { cyclesAmong } from './check-imports.js';
-import { lineAt, type Tree } from './tree.js';
+import { cyclesAmong } from './check-imports.ts';
+import { lineAt, type Tree } from './tree.ts';
 
 /** Sources of the addon, not of its tests, nor what only prebuilds need. */
 function isAddonSource(path: string): boolean {

@@ -1,5 +1,5 @@
 /** Checks on the text of files: banned words, header comments, what an index may hold. */
-import { lineAt, type SourceFile, type Tree, typeScriptBelow } from './tree.js';
+import { lineAt, type SourceFile, type Tree, typeScriptBelow } from './tree.ts';
 
 interface Ban {
   readonly pattern: RegExp;

@@ -1,5 +1,5 @@
 /** Checks on names and comments of the product. */
-import { lineAt, type Tree, typeScriptBelow } from './tree.js';
+import { lineAt, type Tree, typeScriptBelow } from './tree.ts';
 
 const declaration = /^(?:export )?(?:declare )?(?:abstract )?(?:interface|type|class|enum) (\w+)/gm;
 

@@ -8,9 +8,9 @@ import {
   checkNamedPaths,
   checkPackageFiles,
   checkPackedLinks,
-} from './check-docs.js';
-import { checkDroppedErrors, checkReadMessages } from './check-errors.js';
-import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
+} from './check-docs.ts';
+import { checkDroppedErrors, checkReadMessages } from './check-errors.ts';
+import { checkContracts, checkSizes, checkWorkers } from './check-files.ts';
 import {
   checkCycles,
   checkDeadFiles,
@@ -18,16 +18,16 @@ import {
   checkLayers,
   checkThroughIndex,
   checkUnusedExports,
-} from './check-imports.js';
-import { checkLock, checkVersion } from './check-lock.js';
-import { checkIncludeCycles, checkKernelIncludes, checkNativeSources } from './check-native.js';
-import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
-import { checkCommentOpenings, checkTypeNames } from './check-words.js';
-import { applyExceptions, type Check, checks } from './checks.js';
-import { functionsIn } from './functions.js';
-import { printLayerMap } from './layers.js';
-import { mask } from './mask.js';
-import { treeOf } from './tree.js';
+} from './check-imports.ts';
+import { checkLock, checkVersion } from './check-lock.ts';
+import { checkIncludeCycles, checkKernelIncludes, checkNativeSources } from './check-native.ts';
+import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.ts';
+import { checkCommentOpenings, checkTypeNames } from './check-words.ts';
+import { applyExceptions, type Check, checks } from './checks.ts';
+import { functionsIn } from './functions.ts';
+import { printLayerMap } from './layers.ts';
+import { mask } from './mask.ts';
+import { treeOf } from './tree.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -68,56 +68,56 @@ rejects(
 rejects(
   checkLayers,
   'an import from a later group, types included',
-  { 'src/runtime/base/a.ts': "import type { X } from '../../storage/wal/index.js';" },
-  'src/runtime/base/a.ts: imports ../../storage/wal/index.js, but storage/wal comes after runtime/base',
+  { 'src/runtime/base/a.ts': "import type { X } from '../../storage/wal/index.ts';" },
+  'src/runtime/base/a.ts: imports ../../storage/wal/index.ts, but storage/wal comes after runtime/base',
 );
 rejects(
   checkLayers,
   'an import from a later line of the group, and of tools by the public API',
   {
-    'src/storage/wal/a.ts': "import '../state/index.js';",
-    'src/index.ts': "import './tools/chaos/index.js';",
+    'src/storage/wal/a.ts': "import '../state/index.ts';",
+    'src/index.ts': "import './tools/chaos/index.ts';",
   },
-  'src/storage/wal/a.ts: imports ../state/index.js, but storage/state comes after storage/wal',
-  'src/index.ts: imports ./tools/chaos/index.js, but tools/chaos comes after index.ts',
+  'src/storage/wal/a.ts: imports ../state/index.ts, but storage/state comes after storage/wal',
+  'src/index.ts: imports ./tools/chaos/index.ts, but tools/chaos comes after index.ts',
 );
 rejects(
   checkLayers,
   'an import from the same line',
-  { 'src/runtime/pool/a.ts': "export { x } from '../kernel/index.js';" },
-  'src/runtime/pool/a.ts: imports ../kernel/index.js, but runtime/pool and runtime/kernel are on one line',
+  { 'src/runtime/pool/a.ts': "export { x } from '../kernel/index.ts';" },
+  'src/runtime/pool/a.ts: imports ../kernel/index.ts, but runtime/pool and runtime/kernel are on one line',
 );
 rejects(
   checkLayers,
   'an import that the order allows and the design does not',
-  { 'src/protocols/consensus/a.ts': "const wal = await import('../../storage/wal/index.js');" },
-  'src/protocols/consensus/a.ts: imports ../../storage/wal/index.js, which the design keeps apart from protocols/consensus',
+  { 'src/protocols/consensus/a.ts': "const wal = await import('../../storage/wal/index.ts');" },
+  'src/protocols/consensus/a.ts: imports ../../storage/wal/index.ts, which the design keeps apart from protocols/consensus',
 );
 rejects(
   checkLayers,
   'an import of tests, and a folder without a line',
   {
-    'src/storage/wal/a.ts': "import '../../../test/x.js';",
-    'src/storage/misc/b.ts': "import '../../runtime/base/index.js';",
-    'workers/c.ts': "import { x } from '../src/tools/cli/index.js';",
+    'src/storage/wal/a.ts': "import '../../../test/x.ts';",
+    'src/storage/misc/b.ts': "import '../../runtime/base/index.ts';",
+    'workers/c.ts': "import { x } from '../src/tools/cli/index.ts';",
   },
-  'src/storage/wal/a.ts: imports ../../../test/x.js, which is outside src',
-  'src/storage/misc/b.ts: imports ../../runtime/base/index.js, but storage/misc has no line in test/tidy/layers.ts',
-  'workers/c.ts: imports ../src/tools/cli/index.js, which a thread entry may not',
+  'src/storage/wal/a.ts: imports ../../../test/x.ts, which is outside src',
+  'src/storage/misc/b.ts: imports ../../runtime/base/index.ts, but storage/misc has no line in test/tidy/layers.ts',
+  'workers/c.ts: imports ../src/tools/cli/index.ts, which a thread entry may not',
 );
 accepts(checkLayers, 'an import from above, or in a comment or a string', {
   'src/storage/wal/a.ts':
-    "import { x } from '../../runtime/base/index.js';\n// import '../../api/database/index.js'\n",
-  'src/runtime/base/b.ts': 'const text = "import x from \'../../storage/wal/index.js\'";',
+    "import { x } from '../../runtime/base/index.ts';\n// import '../../api/database/index.ts'\n",
+  'src/runtime/base/b.ts': 'const text = "import x from \'../../storage/wal/index.ts\'";',
 });
 
 rejects(
   checkCycles,
   'a cycle through import(), closed by a type',
   {
-    'src/storage/wal/a.ts': "import { b } from './b.js';",
-    'src/storage/wal/b.ts': "const { c } = await import('./c.js');",
-    'src/storage/wal/c.ts': "import type { A } from './a.js';",
+    'src/storage/wal/a.ts': "import { b } from './b.ts';",
+    'src/storage/wal/b.ts': "const { c } = await import('./c.ts');",
+    'src/storage/wal/c.ts': "import type { A } from './a.ts';",
   },
   'import cycle: src/storage/wal/a.ts -> src/storage/wal/b.ts -> src/storage/wal/c.ts -> src/storage/wal/a.ts',
 );
@@ -125,17 +125,17 @@ rejects(
   checkInnerOrder,
   'a loop of folders whose files have none',
   {
-    'src/storage/wal/a.ts': "import './inner/b.js';",
-    'src/storage/wal/inner/b.ts': "import type { C } from '../c.js';",
+    'src/storage/wal/a.ts': "import './inner/b.ts';",
+    'src/storage/wal/inner/b.ts': "import type { C } from '../c.ts';",
     'src/storage/wal/c.ts': '',
   },
   'src/storage/wal: src/storage/wal is in a loop of folders',
   'src/storage/wal: src/storage/wal/inner is in a loop of folders',
 );
 accepts(checkCycles, 'a diamond', {
-  'src/storage/wal/a.ts': "import './b.js'; import './c.js';",
-  'src/storage/wal/b.ts': "import './d.js';",
-  'src/storage/wal/c.ts': "import './d.js';",
+  'src/storage/wal/a.ts': "import './b.ts'; import './c.ts';",
+  'src/storage/wal/b.ts': "import './d.ts';",
+  'src/storage/wal/c.ts': "import './d.ts';",
   'src/storage/wal/d.ts': '',
 });
 
@@ -144,9 +144,9 @@ rejects(
   'an import past an index, and of the own index',
   {
     'src/storage/wal/a.ts':
-      "import { x } from '../../runtime/base/errors.js';\nimport { y } from './index.js';",
+      "import { x } from '../../runtime/base/errors.ts';\nimport { y } from './index.ts';",
   },
-  'src/storage/wal/a.ts: imports ../../runtime/base/errors.js; go through src/runtime/base/index.ts',
+  'src/storage/wal/a.ts: imports ../../runtime/base/errors.ts; go through src/runtime/base/index.ts',
   'src/storage/wal/a.ts: imports its own index; import the sibling instead',
 );
 
@@ -155,21 +155,21 @@ rejects(
   'an import() of an index',
   {
     'src/storage/wal/a.ts':
-      "import('../../runtime/io/index.js');\nimport('../../runtime/io/b.js');",
+      "import('../../runtime/io/index.ts');\nimport('../../runtime/io/b.ts');",
   },
   'src/storage/wal/a.ts: loads all of runtime/io; name the file',
 );
 
 accepts(checkThroughIndex, 'a thread entry that names the file it starts', {
-  'workers/log.ts': "import { run } from '../src/storage/wal/loop.js';",
+  'workers/log.ts': "import { run } from '../src/storage/wal/loop.ts';",
 });
 
 rejects(
   checkIndexes,
   'an index that hides names, computes, or says nothing',
   {
-    'src/storage/wal/index.ts': "/** wal. */\nexport * from './a.js';\nconst x = 1;",
-    'src/runtime/io/index.ts': "export { y } from './b.js';",
+    'src/storage/wal/index.ts': "/** wal. */\nexport * from './a.ts';\nconst x = 1;",
+    'src/runtime/io/index.ts': "export { y } from './b.ts';",
   },
   'src/storage/wal/index.ts: `export *`; name each',
   'src/storage/wal/index.ts: holds more than re-exports: const x = 1;',
@@ -181,8 +181,8 @@ rejects(
   'an export that nobody imports',
   {
     'src/storage/wal/index.ts':
-      "export { a, b as c, type T } from './a.js';\nexport * as d from './d.js';",
-    'src/api/database/x.ts': "import { a } from '../../storage/wal/index.js';",
+      "export { a, b as c, type T } from './a.ts';\nexport * as d from './d.ts';",
+    'src/api/database/x.ts': "import { a } from '../../storage/wal/index.ts';",
   },
   'src/storage/wal/index.ts#c: exported and used by nobody',
   'src/storage/wal/index.ts#d: exported and used by nobody',
@@ -192,11 +192,11 @@ rejects(
   checkDeadFiles,
   'a source file that only its test reaches, and tests that no suite runs',
   {
-    'src/index.ts': "export { a } from './api/database/index.js';",
-    'src/api/database/index.ts': "export { a } from './a.js';",
-    'src/api/database/a.ts': "const url = new URL('../../../workers/log.js', import.meta.url);",
+    'src/index.ts': "export { a } from './api/database/index.ts';",
+    'src/api/database/index.ts': "export { a } from './a.ts';",
+    'src/api/database/a.ts': "const url = new URL('../../../workers/log.ts', import.meta.url);",
     'src/api/database/b.ts': 'export const b = 1;',
-    'test/api/database/b.test.ts': "import { b } from '../../../src/api/database/b.js';",
+    'test/api/database/b.test.ts': "import { b } from '../../../src/api/database/b.ts';",
     'test/lonely.ts': '',
     'test/other.test.mjs': '',
     'bench/astray.test.ts': '',
@@ -212,7 +212,7 @@ rejects(
   checkHeaders,
   'a file that opens with code',
   {
-    'src/storage/wal/a.ts': "import { x } from './b.js';\nexport const y = x;\n/** Too late. */\n",
+    'src/storage/wal/a.ts': "import { x } from './b.ts';\nexport const y = x;\n/** Too late. */\n",
     'native/kernel/a.h': '#pragma once\nint a();\n// late',
   },
   'src/storage/wal/a.ts: opens without a comment that says what it is',
@@ -220,7 +220,7 @@ rejects(
 );
 accepts(checkHeaders, 'a header above or below the imports', {
   'src/storage/wal/a.ts': '/** What it is. */\nexport const a = 1;',
-  'src/storage/wal/b.ts': "import { x } from './b.js';\n\n/** What it is. */\nexport const y = x;",
+  'src/storage/wal/b.ts': "import { x } from './b.ts';\n\n/** What it is. */\nexport const y = x;",
   'native/kernel/a.h': '// What it is.\n#pragma once\nint a();',
 });
 
@@ -240,7 +240,7 @@ rejects(
   'src/storage/wal/d.ts:1: a function of 72 lines, at most 70',
 );
 accepts(checkSizes, 'a long import of one name', {
-  'test/a.ts': `import type { A } from '${'../'.repeat(30)}a.js';`,
+  'test/a.ts': `import type { A } from '${'../'.repeat(30)}a.ts';`,
 });
 accepts(checkSizes, 'a contract suite that only holds short tests', {
   'test/contract/a.ts': `export function suite(t) {\n${'t(() => {\n  x();\n});\n'.repeat(40)}}`,
@@ -337,10 +337,10 @@ rejects(
   checkContracts,
   'a folder whose contract no test imports',
   {
-    'src/storage/wal/index.ts': "export { a } from './a.js';",
-    'src/runtime/io/index.ts': "export { b } from './b.js';",
-    'test/storage/wal/a.test.ts': "import { a } from '../../../src/storage/wal/a.js';",
-    'test/runtime/io/b.test.ts': "import { b } from '../../../src/runtime/io/index.js';",
+    'src/storage/wal/index.ts': "export { a } from './a.ts';",
+    'src/runtime/io/index.ts': "export { b } from './b.ts';",
+    'test/storage/wal/a.test.ts': "import { a } from '../../../src/storage/wal/a.ts';",
+    'test/runtime/io/b.test.ts': "import { b } from '../../../src/runtime/io/index.ts';",
   },
   'src/storage/wal/index.ts: no test imports this contract',
 );
@@ -512,7 +512,7 @@ rejects(
 );
 accepts(checkTypeNames, 'the name of a type in an import, a comment and a test', {
   'src/storage/wal/a.ts': 'export type Entry = number;',
-  'src/storage/wal/b.ts': "import {\n  type Entry,\n} from './a.js';\n/*\ntype Entry\n*/",
+  'src/storage/wal/b.ts': "import {\n  type Entry,\n} from './a.ts';\n/*\ntype Entry\n*/",
   'test/storage/wal/a.ts': 'type Entry = string;',
 });
 

@@ -6,9 +6,9 @@ import {
   checkNamedPaths,
   checkPackageFiles,
   checkPackedLinks,
-} from './check-docs.js';
-import { checkDroppedErrors, checkReadMessages } from './check-errors.js';
-import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
+} from './check-docs.ts';
+import { checkDroppedErrors, checkReadMessages } from './check-errors.ts';
+import { checkContracts, checkSizes, checkWorkers } from './check-files.ts';
 import {
   checkCycles,
   checkDeadFiles,
@@ -16,13 +16,13 @@ import {
   checkLayers,
   checkThroughIndex,
   checkUnusedExports,
-} from './check-imports.js';
-import { checkLock, checkVersion } from './check-lock.js';
-import { checkIncludeCycles, checkKernelIncludes, checkNativeSources } from './check-native.js';
-import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
-import { checkCommentOpenings, checkTypeNames } from './check-words.js';
-import type { Exception, Rule } from './exceptions.js';
-import type { Tree } from './tree.js';
+} from './check-imports.ts';
+import { checkLock, checkVersion } from './check-lock.ts';
+import { checkIncludeCycles, checkKernelIncludes, checkNativeSources } from './check-native.ts';
+import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.ts';
+import { checkCommentOpenings, checkTypeNames } from './check-words.ts';
+import type { Exception, Rule } from './exceptions.ts';
+import type { Tree } from './tree.ts';
 
 export interface Check {
   /** The rule as a sentence, which names its test. */

@@ -1,5 +1,5 @@
 /** Finds the functions of a file in its masked code, with the lines that each spans. */
-import { lineAt } from './tree.js';
+import { lineAt } from './tree.ts';
 
 export interface FunctionSpan {
   readonly firstLine: number;

@@ -2,7 +2,7 @@
 import { dirname, join } from 'node:path/posix';
 
 export interface Import {
-  /** `./a.js` as written. */
+  /** `./a.ts` as written. */
   readonly specifier: string;
   /** The source file in the repository, or null for a package or a built-in module. */
   readonly target: string | null;
@@ -33,10 +33,10 @@ export function readImports(path: string, text: string, code: string): Import[] 
   return found;
 }
 
-/** `./b.js` in `src/a/x.ts` is `src/a/b.ts`: sources are imported by the name they compile to. */
+/** `./b.ts` in `src/a/x.ts` is `src/a/b.ts`. */
 export function resolveImport(path: string, specifier: string): string | null {
   if (!specifier.startsWith('.')) return null;
-  return join(dirname(path), specifier).replace(/\.js$/, '.ts');
+  return join(dirname(path), specifier);
 }
 
 /** The names in an import or export clause, as the other file calls them. */

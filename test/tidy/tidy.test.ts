@@ -1,15 +1,13 @@
 /** The repository against its own rules; checks.test.ts shows that each rule can fail. */
 // always: any change can break a rule of the tree
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { applyExceptions, checks } from './checks.js';
-import { exceptions } from './exceptions.js';
-import { readTree } from './tree.js';
+import { applyExceptions, checks } from './checks.ts';
+import { exceptions } from './exceptions.ts';
+import { readTree } from './tree.ts';
 
-// dist/test/tidy -> the root of the repository
-const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
+const root = join(import.meta.dirname, '..', '..');
 const tree = readTree(root);
 
 for (const { says, run, rule } of checks) {

@@ -1,8 +1,8 @@
 /** The files that the tidy checks read, each read and scanned once. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Import, readImports } from './imports.js';
-import { type Masked, mask } from './mask.js';
+import { type Import, readImports } from './imports.ts';
+import { type Masked, mask } from './mask.ts';
 
 export interface SourceFile extends Masked {
   /** Path from the root of the repository, with forward slashes. */

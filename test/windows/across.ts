@@ -3,13 +3,13 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { Nodes } from '../promises/nodes.js';
-import { repository } from '../runner/execute.js';
-import type { Visit } from './visit-child.js';
-import { buildWindowsAddon, runOnLinux, runUnderWine } from './wine.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { Nodes } from '../promises/nodes.ts';
+import { repository } from '../runner/execute.ts';
+import type { Visit } from './visit-child.ts';
+import { buildWindowsAddon, runOnLinux, runUnderWine } from './wine.ts';
 
-const child = join(import.meta.dirname, 'visit-child.js');
+const child = join(import.meta.dirname, 'visit-child.ts');
 const themis = join(repository, 'dist/bundle/admin/cli/main.js');
 
 async function visit(run: typeof runOnLinux, job: Visit): Promise<void> {

@@ -7,15 +7,15 @@ import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis, ThemisOptions } from '../../src/index.js';
-import { codeOf } from '../../src/runtime/base/index.js';
-import { exclusiveFlag, heldRetries } from '../../src/runtime/io/files/windows-files.js';
-import { nodeFileSystem, withSlashes } from '../../src/runtime/io/index.js';
-import { answerOnPipe, callOnPipe } from '../../src/runtime/io/sockets/windows-pipe.js';
-import { openLevelStore } from '../../src/storage/state/kv/key-value-store-leveldb.js';
-import { open, restore } from '../fixtures/shipped.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import type { Visit } from './visit-child.js';
+import type { Themis, ThemisOptions } from '../../src/index.ts';
+import { codeOf } from '../../src/runtime/base/index.ts';
+import { exclusiveFlag, heldRetries } from '../../src/runtime/io/files/windows-files.ts';
+import { nodeFileSystem, withSlashes } from '../../src/runtime/io/index.ts';
+import { answerOnPipe, callOnPipe } from '../../src/runtime/io/sockets/windows-pipe.ts';
+import { openLevelStore } from '../../src/storage/state/kv/key-value-store-leveldb.ts';
+import { open, restore } from '../fixtures/shipped.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import type { Visit } from './visit-child.ts';
 
 const large = randomBytes(400_000).toString('hex');
 const entries = [
@@ -211,7 +211,7 @@ test('a host that is not named node.exe uses the addon, with Node.js on its PATH
   const host = join(folder, 'host.exe');
   fs.copyFileSync(process.execPath, host);
   const job: Visit = { store: join(folder, 'data'), number: 0, options: { kernel: 'addon' } };
-  const words = [join(import.meta.dirname, 'visit-child.js'), JSON.stringify(job)];
+  const words = [join(import.meta.dirname, 'visit-child.ts'), JSON.stringify(job)];
   const env = { ...process.env, PATH: dirname(process.execPath) };
   const { stdout, stderr } = spawnSync(host, words, { env, encoding: 'utf8' });
   assert.is(stdout, 'written\n', stderr);

@@ -1,12 +1,12 @@
-/** Runs a compiled test file under Wine: `under-wine.js promises/plain.test.js [arguments]`. */
+/** Runs a test file under Wine: `under-wine.ts promises/plain.test.ts [arguments]`. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { testRoot } from '../runner/discover.js';
-import { buildWindowsAddon, wine } from './wine.js';
+import { testRoot } from '../runner/discover.ts';
+import { buildWindowsAddon, wine } from './wine.ts';
 
 const [file = '', ...words] = process.argv.slice(2);
-const preload = fileURLToPath(new URL('./strict-renames.js', import.meta.url));
+const preload = fileURLToPath(new URL('./strict-renames.ts', import.meta.url));
 buildWindowsAddon();
 const { status } = spawnSync(process.execPath, [wine, join(testRoot, file), ...words], {
   stdio: 'inherit',

@@ -1,12 +1,12 @@
 /**
- * One visit to a store, on either system: `visit-child.js <job as JSON>`. It compares the store
+ * One visit to a store, on either system: `visit-child.ts <job as JSON>`. It compares the store
  * with the writes of all earlier visits, adds its own, and is killed.
  */
 import { deepStrictEqual } from 'node:assert';
 import { createHash } from 'node:crypto';
 import { writeSync } from 'node:fs';
-import type { ThemisOptions } from '../../src/index.js';
-import { connect, open } from '../fixtures/shipped.js';
+import type { ThemisOptions } from '../../src/index.ts';
+import { connect, open } from '../fixtures/shipped.ts';
 
 export interface Visit {
   /** A folder, or the addresses of nodes. */

@@ -2,7 +2,7 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { repository } from '../runner/execute.js';
+import { repository } from '../runner/execute.ts';
 
 const native = join(repository, 'native');
 export const wine = join(native, 'windows', 'wine.mjs');

@@ -3,25 +3,25 @@
  * and no files, and the same steps otherwise. served-cluster.ts lets clients connect to one.
  */
 
-import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
-import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.js';
-import { MiB } from '../../src/runtime/base/index.js';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.ts';
+import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.ts';
+import { MiB } from '../../src/runtime/base/index.ts';
 import {
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,
-} from '../../src/runtime/config/index.js';
+} from '../../src/runtime/config/index.ts';
 import {
   type Clock,
   type FileSystem,
   keepProcessAlive,
   MemoryNetwork,
-} from '../../src/runtime/io/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
-import type { Backend } from '../../src/store/core/backend/backend.js';
-import { createMemoryBackend } from '../../src/store/core/backend/backend-memory.js';
-import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../doubles/index.js';
-import { nextRandom, virtualClock, virtualTimers } from '../fixtures/virtual-runtime.js';
+} from '../../src/runtime/io/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
+import type { Backend } from '../../src/store/core/backend/backend.ts';
+import { createMemoryBackend } from '../../src/store/core/backend/backend-memory.ts';
+import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../doubles/index.ts';
+import { nextRandom, virtualClock, virtualTimers } from '../fixtures/virtual-runtime.ts';
 
 /** What outlives a process. */
 export interface ClusterDisk {

@@ -1,9 +1,9 @@
 /** Links in memory whose nodes can be cut off. */
 
-import { MemoryLinks } from '../../src/cluster/member/memory-links.js';
-import type { NodeHandlers, NodeLinks } from '../../src/cluster/member/node-links.js';
-import type { NodeStart } from '../../src/protocols/metadata/index.js';
-import { ThemisError } from '../../src/runtime/base/index.js';
+import { MemoryLinks } from '../../src/cluster/member/memory-links.ts';
+import type { NodeHandlers, NodeLinks } from '../../src/cluster/member/node-links.ts';
+import type { NodeStart } from '../../src/protocols/metadata/index.ts';
+import { ThemisError } from '../../src/runtime/base/index.ts';
 import {
   type FramePort,
   keepProcessAlive,
@@ -11,7 +11,7 @@ import {
   type Network,
   setImmediate,
   type Transport,
-} from '../../src/runtime/io/index.js';
+} from '../../src/runtime/io/index.ts';
 
 export class MemoryLand {
   readonly #network = new MemoryNetwork({ defer: setImmediate });

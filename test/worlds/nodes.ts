@@ -8,30 +8,30 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { startNode } from '../../src/api/server/index.js';
-import type { NodeOptions, RunningNode } from '../../src/cluster/member/index.js';
-import type { NodeOwner } from '../../src/cluster/member/node-links.js';
-import { startNodeOn } from '../../src/cluster/member/start/start-node-on.js';
-import { type NodeMachine, nodeMachine } from '../../src/cluster/replica/index.js';
-import type { ClusterChange } from '../../src/protocols/metadata/index.js';
-import { isThemisError, must } from '../../src/runtime/base/index.js';
-import { validateOptions } from '../../src/runtime/config/index.js';
-import { EventLog } from '../../src/runtime/events/index.js';
+import { startNode } from '../../src/api/server/index.ts';
+import type { NodeOptions, RunningNode } from '../../src/cluster/member/index.ts';
+import type { NodeOwner } from '../../src/cluster/member/node-links.ts';
+import { startNodeOn } from '../../src/cluster/member/start/start-node-on.ts';
+import { type NodeMachine, nodeMachine } from '../../src/cluster/replica/index.ts';
+import type { ClusterChange } from '../../src/protocols/metadata/index.ts';
+import { isThemisError, must } from '../../src/runtime/base/index.ts';
+import { validateOptions } from '../../src/runtime/config/index.ts';
+import { EventLog } from '../../src/runtime/events/index.ts';
 import {
   backgroundFilesOver,
   type Clock,
   keepAlivePause,
   nodeRuntime,
   type Runtime,
-} from '../../src/runtime/io/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
-import type { Archiver } from '../../src/store/backup/index.js';
-import { freeAddresses } from '../api/server/free-ports.js';
-import { copyLiveFolder } from '../fixtures/live-folder.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { virtualRuntime } from '../fixtures/virtual-runtime.js';
-import { backendOnDisk, newDisk } from './embedded.js';
-import { MemoryLand } from './memory-land.js';
+} from '../../src/runtime/io/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
+import type { Archiver } from '../../src/store/backup/index.ts';
+import { freeAddresses } from '../api/server/free-ports.ts';
+import { copyLiveFolder } from '../fixtures/live-folder.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { virtualRuntime } from '../fixtures/virtual-runtime.ts';
+import { backendOnDisk, newDisk } from './embedded.ts';
+import { MemoryLand } from './memory-land.ts';
 
 /** Pause between two looks, in milliseconds. */
 const lookMs = 20;

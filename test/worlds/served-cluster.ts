@@ -1,27 +1,27 @@
 /** A cluster of three nodes that clients reach over connections, all in memory and virtual time. */
 
-import type { ClientStore } from '../../src/api/client/client-store.js';
-import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
-import { RoutedStore } from '../../src/cluster/router/index.js';
-import { CallPolicy } from '../../src/network/resilience/index.js';
-import type { KnownCluster } from '../../src/network/rpc/index.js';
-import { noGuard, RemoteNode, RemoteShard, ServedNode } from '../../src/network/session/index.js';
-import { featureLevel, readSlots } from '../../src/protocols/metadata/index.js';
-import { must } from '../../src/runtime/base/index.js';
-import type { ValidatedOptions } from '../../src/runtime/config/index.js';
-import { type FramePort, keepProcessAlive, memoryFramePorts } from '../../src/runtime/io/index.js';
-import { loadKernel } from '../../src/runtime/kernel/index.js';
-import { MetricsArena } from '../../src/runtime/telemetry/index.js';
-import type { NodeReport } from '../../src/store/contract/index.js';
-import { clientOver } from '../api/client/client-over.js';
-import { lastingPins } from '../api/database/lasting-pins.js';
+import type { ClientStore } from '../../src/api/client/client-store.ts';
+import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.ts';
+import { RoutedStore } from '../../src/cluster/router/index.ts';
+import { CallPolicy } from '../../src/network/resilience/index.ts';
+import type { KnownCluster } from '../../src/network/rpc/index.ts';
+import { noGuard, RemoteNode, RemoteShard, ServedNode } from '../../src/network/session/index.ts';
+import { featureLevel, readSlots } from '../../src/protocols/metadata/index.ts';
+import { must } from '../../src/runtime/base/index.ts';
+import type { ValidatedOptions } from '../../src/runtime/config/index.ts';
+import { type FramePort, keepProcessAlive, memoryFramePorts } from '../../src/runtime/io/index.ts';
+import { loadKernel } from '../../src/runtime/kernel/index.ts';
+import { MetricsArena } from '../../src/runtime/telemetry/index.ts';
+import type { NodeReport } from '../../src/store/contract/index.ts';
+import { clientOver } from '../api/client/client-over.ts';
+import { lastingPins } from '../api/database/lasting-pins.ts';
 import {
   nextRandom,
   virtualClock,
   virtualRuntime,
   virtualTimers,
-} from '../fixtures/virtual-runtime.js';
-import { type ClusterDisk, openOnDisk } from './embedded.js';
+} from '../fixtures/virtual-runtime.ts';
+import { type ClusterDisk, openOnDisk } from './embedded.ts';
 
 const timers = virtualTimers;
 

@@ -1,7 +1,7 @@
 /** The option `timeoutMs`: a call ends by then, whatever its retries and the nodes do. */
-import { harmless, ThemisError } from '../../runtime/base/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import { readThrough, type StoreCursor } from '../../storage/state/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import { readThrough, type StoreCursor } from '../../storage/state/index.ts';
 
 const advice = {
   read: 'Read again, or raise timeoutMs.',

@@ -5,14 +5,14 @@ import {
   eraseNodes,
   RoutedStore,
   ShardLeader,
-} from '../../cluster/router/index.js';
-import type { CallPolicy } from '../../network/resilience/index.js';
+} from '../../cluster/router/index.ts';
+import type { CallPolicy } from '../../network/resilience/index.ts';
 import {
   type CertificateFolder,
   type CertificateIdentity,
   Confinement,
   defineCertificateGauges,
-} from '../../network/security/index.js';
+} from '../../network/security/index.ts';
 import {
   askReport,
   givenUpSender,
@@ -20,10 +20,10 @@ import {
   type RemoteNode,
   type RemoteShard,
   simultaneous,
-} from '../../network/session/index.js';
-import { groupOf, readSlots, type SlotMap, type Welcome } from '../../protocols/metadata/index.js';
-import { defineSagaMetrics, ReportedSagas } from '../../protocols/saga/index.js';
-import { defineConflicts } from '../../protocols/transaction/index.js';
+} from '../../network/session/index.ts';
+import { groupOf, readSlots, type SlotMap, type Welcome } from '../../protocols/metadata/index.ts';
+import { defineSagaMetrics, ReportedSagas } from '../../protocols/saga/index.ts';
+import { defineConflicts } from '../../protocols/transaction/index.ts';
 import {
   fellSilent,
   harmless,
@@ -31,14 +31,14 @@ import {
   must,
   ThemisError,
   type ThemisEvent,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { EventQuery } from '../../runtime/events/index.js';
-import { within } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { GivenUpCalls, type Measurements, type SloQuestion } from '../../runtime/slo/index.js';
-import type { Counter, Gauge, MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { EventQuery } from '../../runtime/events/index.ts';
+import { within } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { GivenUpCalls, type Measurements, type SloQuestion } from '../../runtime/slo/index.ts';
+import type { Counter, Gauge, MetricsArena, Scrape } from '../../runtime/telemetry/index.ts';
+import type { StoreCursor } from '../../storage/state/index.ts';
 import {
   decodeRestore,
   ErasureWaits,
@@ -50,16 +50,16 @@ import {
   restoreKey,
   type ShardService,
   type StoreStatus,
-} from '../../store/contract/index.js';
-import { arenaText, scrapeOf } from '../../store/core/index.js';
-import { judge } from '../../store/health/index.js';
-import { type BoundedKind, CallTimeout } from './call-timeout.js';
-import { ClusterAccess, type ClusterAccessDeps } from './cluster-access.js';
-import { reportOf, statusOf } from './cluster-report.js';
-import type { ClusterTracker } from './cluster-tracker.js';
-import { type NearReadsDeps, nearReads } from './near-reads.js';
-import { NodeClock } from './node-clock.js';
-import type { NodeFinder } from './node-finder.js';
+} from '../../store/contract/index.ts';
+import { arenaText, scrapeOf } from '../../store/core/index.ts';
+import { judge } from '../../store/health/index.ts';
+import { type BoundedKind, CallTimeout } from './call-timeout.ts';
+import { ClusterAccess, type ClusterAccessDeps } from './cluster-access.ts';
+import { reportOf, statusOf } from './cluster-report.ts';
+import type { ClusterTracker } from './cluster-tracker.ts';
+import { type NearReadsDeps, nearReads } from './near-reads.ts';
+import { NodeClock } from './node-clock.ts';
+import type { NodeFinder } from './node-finder.ts';
 
 export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'> {
   readonly view: ClusterTracker;

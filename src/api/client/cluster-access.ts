@@ -3,8 +3,8 @@
  * with each. It needs no leader. `connect`, the command line and the console build on it.
  */
 
-import { type Dial, type KnownCluster, RpcClient } from '../../network/rpc/index.js';
-import { CertificateFolder } from '../../network/security/index.js';
+import { type Dial, type KnownCluster, RpcClient } from '../../network/rpc/index.ts';
+import { CertificateFolder } from '../../network/security/index.ts';
 import {
   askEvents,
   askNodes,
@@ -16,15 +16,15 @@ import {
   type RemoteNode,
   type RemoteShard,
   type SessionLane,
-} from '../../network/session/index.js';
-import { groupOf } from '../../protocols/metadata/index.js';
-import type { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { EventQuery } from '../../runtime/events/index.js';
-import { type BackgroundFiles, type Timing, within } from '../../runtime/io/index.js';
-import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
-import type { ClusterReport } from '../../store/contract/index.js';
-import { reportOf } from './cluster-report.js';
+} from '../../network/session/index.ts';
+import { groupOf } from '../../protocols/metadata/index.ts';
+import type { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { EventQuery } from '../../runtime/events/index.ts';
+import { type BackgroundFiles, type Timing, within } from '../../runtime/io/index.ts';
+import type { Measurements, SloQuestion } from '../../runtime/slo/index.ts';
+import type { ClusterReport } from '../../store/contract/index.ts';
+import { reportOf } from './cluster-report.ts';
 
 export interface ClusterAccessDeps
   extends Omit<NodeTableDeps, 'clusterId' | 'level' | 'forwards' | 'mesh'> {

@@ -1,12 +1,12 @@
 /** Status and health of a cluster, assembled from the reports of its nodes. */
 
-import type { KnownCluster } from '../../network/rpc/index.js';
+import type { KnownCluster } from '../../network/rpc/index.ts';
 import type {
   ClusterReport,
   GroupStatus,
   NodeAnswer,
   StoreStatus,
-} from '../../store/contract/index.js';
+} from '../../store/contract/index.ts';
 
 export function reportOf(cluster: KnownCluster, answers: readonly NodeAnswer[]): ClusterReport {
   const nodes = cluster.nodes.flatMap(({ state, incarnation, ...record }) => {

@@ -1,10 +1,10 @@
 /** The nodes of a cluster, from the newest description that a node has sent. */
 
-import type { KnownCluster } from '../../network/rpc/index.js';
-import { assert, isThemisError, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { NodeFinder } from './node-finder.js';
+import type { KnownCluster } from '../../network/rpc/index.ts';
+import { assert, isThemisError, type ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { NodeFinder } from './node-finder.ts';
 
 /** `describe` asks any node; after the first `update`, any node of the same cluster. */
 type ClusterSource = Pick<NodeFinder, 'describe' | 'update'>;

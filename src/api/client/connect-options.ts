@@ -1,5 +1,5 @@
 /** Options of `connect`, checked once. */
-import { invalid } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.ts';
 import {
   type BalancerName,
   balancerNames,
@@ -9,7 +9,7 @@ import {
   nearestWord,
   refuseInlineCommit,
   validateOptions,
-} from '../../runtime/config/index.js';
+} from '../../runtime/config/index.ts';
 
 export interface ConnectOptions {
   /** Encodings as in abstract-level; 'utf8' by default. */

@@ -1,7 +1,7 @@
 /** Opens the store of a cluster whose nodes are other processes. */
-import { type EncodingOption, limits } from '../../runtime/config/index.js';
-import { readingFrom, requireNetwork, workingFolder } from '../../runtime/io/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import { type EncodingOption, limits } from '../../runtime/config/index.ts';
+import { readingFrom, requireNetwork, workingFolder } from '../../runtime/io/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   type Decoded,
   type Encodings,
@@ -10,9 +10,9 @@ import {
   opened,
   RemoteThemis,
   type Themis,
-} from '../database/index.js';
-import { type DiskUsage, diskUsageOf } from '../level/index.js';
-import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
+} from '../database/index.ts';
+import { type DiskUsage, diskUsageOf } from '../level/index.ts';
+import { type ConnectOptions, validateConnectOptions } from './connect-options.ts';
 
 /**
  * Connects to a cluster: `connect('10.0.0.1:7101,10.0.0.2:7101', { certificates: './certs' })`. Any
@@ -76,7 +76,7 @@ function clientOf<K, V>(
   const folder = workingFolder();
   return new ClusterClient(endpoints.join(','), own, async () => {
     // Loaded lazily: embedded stores need no network code.
-    const { openClientStore, thisMachine } = await import('./open-client-store.js');
+    const { openClientStore, thisMachine } = await import('./open-client-store.ts');
     const machine = thisMachine();
     const files = readingFrom(folder, machine.files);
     return openClientStore(endpoints, options, waitMs, { ...machine, files });

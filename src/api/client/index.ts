@@ -14,10 +14,10 @@
  */
 
 /** @internal For tools. Its types need packages that users do not install. */
-export type { ClusterAccess } from './cluster-access.js';
-export { connect, connectWithin } from './connect.js';
-export { type ConnectOptions, isSourceOfNodes } from './connect-options.js';
+export type { ClusterAccess } from './cluster-access.ts';
+export { connect, connectWithin } from './connect.ts';
+export { type ConnectOptions, isSourceOfNodes } from './connect-options.ts';
 /** @internal For tools, like `ClusterAccess`. */
-export { requireOneCluster } from './node-finder.js';
+export { requireOneCluster } from './node-finder.ts';
 /** @internal For tools, like `ClusterAccess`. */
-export { noAnswer, observeCluster, type ReachedCluster, reachCluster } from './observe-cluster.js';
+export { noAnswer, observeCluster, type ReachedCluster, reachCluster } from './observe-cluster.ts';

@@ -1,14 +1,14 @@
 /** Reads at any replica of a shard, with bounded staleness. */
 
-import { peerName, type ShardLeader, VersionProofs } from '../../cluster/router/index.js';
-import { Balancer } from '../../network/discovery/index.js';
-import { Deadline, type PeerCalls } from '../../network/resilience/index.js';
-import type { KnownCluster } from '../../network/rpc/index.js';
-import type { RemoteShard } from '../../network/session/index.js';
-import { isThemisError, must } from '../../runtime/base/index.js';
-import { type BalancerName, limits } from '../../runtime/config/index.js';
-import type { Runtime } from '../../runtime/io/index.js';
-import type { ClusterAccess } from './cluster-access.js';
+import { peerName, type ShardLeader, VersionProofs } from '../../cluster/router/index.ts';
+import { Balancer } from '../../network/discovery/index.ts';
+import { Deadline, type PeerCalls } from '../../network/resilience/index.ts';
+import type { KnownCluster } from '../../network/rpc/index.ts';
+import type { RemoteShard } from '../../network/session/index.ts';
+import { isThemisError, must } from '../../runtime/base/index.ts';
+import { type BalancerName, limits } from '../../runtime/config/index.ts';
+import type { Runtime } from '../../runtime/io/index.ts';
+import type { ClusterAccess } from './cluster-access.ts';
 
 export interface NearReadsDeps extends Pick<Runtime, 'clock' | 'random'> {
   readonly maxStalenessMs: number;

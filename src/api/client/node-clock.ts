@@ -3,10 +3,10 @@
  * plus the client's monotonic time since. TTLs count from it, because the nodes expire values.
  */
 
-import { harmless } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { pause, type Timing } from '../../runtime/io/index.js';
-import type { RemoteClock } from '../../store/contract/index.js';
+import { harmless } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { pause, type Timing } from '../../runtime/io/index.ts';
+import type { RemoteClock } from '../../store/contract/index.ts';
 
 export interface NodeClockDeps extends Timing {
   /** Asks each node for its wall time. */

@@ -10,13 +10,13 @@ import {
   type Endpoint,
   type ResolverDeps,
   resolverOf,
-} from '../../network/discovery/index.js';
-import { CallAttempt, Deadline, type PeerCalls } from '../../network/resilience/index.js';
-import type { KnownCluster } from '../../network/rpc/index.js';
-import { isPresent } from '../../protocols/metadata/index.js';
-import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { type BalancerName, limits } from '../../runtime/config/index.js';
-import { type Runtime, within } from '../../runtime/io/index.js';
+} from '../../network/discovery/index.ts';
+import { CallAttempt, Deadline, type PeerCalls } from '../../network/resilience/index.ts';
+import type { KnownCluster } from '../../network/rpc/index.ts';
+import { isPresent } from '../../protocols/metadata/index.ts';
+import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { type BalancerName, limits } from '../../runtime/config/index.ts';
+import { type Runtime, within } from '../../runtime/io/index.ts';
 
 export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'keepAlive'> {
   /** Addresses of nodes, or one source of them (discovery/resolver-of.ts). */

@@ -1,19 +1,19 @@
 /** A cluster for the command line and the console: its nodes, without a store or leaders. */
 
-import type { KnownCluster, RpcClient } from '../../network/rpc/index.js';
-import { checkCluster } from '../../network/session/index.js';
-import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
-import type { EventQuery } from '../../runtime/events/index.js';
+import type { KnownCluster, RpcClient } from '../../network/rpc/index.ts';
+import { checkCluster } from '../../network/session/index.ts';
+import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.ts';
+import type { EventQuery } from '../../runtime/events/index.ts';
 import {
   keepProcessAlive,
   nodeBackgroundFiles,
   nodeClock,
   nodeTimers,
-} from '../../runtime/io/index.js';
-import type { Health } from '../../store/contract/index.js';
-import { judge } from '../../store/health/index.js';
-import type { ChannelDeps, ClusterAccess } from './cluster-access.js';
-import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
+} from '../../runtime/io/index.ts';
+import type { Health } from '../../store/contract/index.ts';
+import { judge } from '../../store/health/index.ts';
+import type { ChannelDeps, ClusterAccess } from './cluster-access.ts';
+import { type ConnectOptions, validateConnectOptions } from './connect-options.ts';
 
 export interface ReachedCluster {
   /** The addresses that the caller gave. */
@@ -38,7 +38,7 @@ export async function reachCluster(
   deps: ReachDeps,
 ): Promise<ReachedCluster> {
   // Loaded lazily: embedded stores need no network code.
-  const { ClusterAccess, openChannels } = await import('./cluster-access.js');
+  const { ClusterAccess, openChannels } = await import('./cluster-access.ts');
   const channels = await openChannels(deps.certificates, 'any', deps);
   const { client, sessions } = channels;
   const cluster = await deps.describe(client).catch((error: unknown) => {
@@ -67,8 +67,8 @@ export async function observeCluster(
   options: Pick<ConnectOptions, 'certificates' | 'insecure'>,
 ) {
   const places = validateConnectOptions(endpoints, options);
-  const { clusterAt } = await import('../../network/rpc/client/cluster-questions.js');
-  const { addressesAt } = await import('../../network/discovery/resolver-of.js');
+  const { clusterAt } = await import('../../network/rpc/client/cluster-questions.ts');
+  const { addressesAt } = await import('../../network/discovery/resolver-of.ts');
   const [files, clock, timers] = [nodeBackgroundFiles(), nodeClock(), nodeTimers()];
   const given = await addressesAt(places, files, timers);
   const describe = (client: RpcClient, known?: KnownCluster): Promise<KnownCluster> => {

@@ -1,11 +1,11 @@
 /** Builds the router of a client, and all that it needs to reach nodes. */
 
-import type { ResolverDeps } from '../../network/discovery/index.js';
-import { CallPolicy, PeerCalls } from '../../network/resilience/index.js';
-import { clusterOf, type Dial, type RpcClient, statusOf } from '../../network/rpc/index.js';
-import { featureLevel } from '../../protocols/metadata/index.js';
-import { harmless, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import type { ResolverDeps } from '../../network/discovery/index.ts';
+import { CallPolicy, PeerCalls } from '../../network/resilience/index.ts';
+import { clusterOf, type Dial, type RpcClient, statusOf } from '../../network/rpc/index.ts';
+import { featureLevel } from '../../protocols/metadata/index.ts';
+import { harmless, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   nodeBackgroundFiles,
   nodeJsonCalls,
@@ -16,14 +16,14 @@ import {
   runTimers,
   systemNames,
   within,
-} from '../../runtime/io/index.js';
-import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
-import { MetricsArena } from '../../runtime/telemetry/index.js';
-import { ClientStore } from './client-store.js';
-import { openChannels } from './cluster-access.js';
-import { ClusterTracker } from './cluster-tracker.js';
-import type { ConnectOptions } from './connect-options.js';
-import { checkLoopback, isSilence, NodeFinder } from './node-finder.js';
+} from '../../runtime/io/index.ts';
+import { type Kernel, loadKernel } from '../../runtime/kernel/index.ts';
+import { MetricsArena } from '../../runtime/telemetry/index.ts';
+import { ClientStore } from './client-store.ts';
+import { openChannels } from './cluster-access.ts';
+import { ClusterTracker } from './cluster-tracker.ts';
+import type { ConnectOptions } from './connect-options.ts';
+import { checkLoopback, isSilence, NodeFinder } from './node-finder.ts';
 
 /** The clock, files and names that a client uses. */
 export interface ClientMachine extends ResolverDeps, Runtime {

@@ -1,8 +1,8 @@
 /** The database of a command whose folder another process has open. */
 
-import { attachedStore, type Unattached } from './attached-store.js';
-import { RemoteThemis } from './remote-themis.js';
-import type { Themis } from './themis.js';
+import { attachedStore, type Unattached } from './attached-store.ts';
+import { RemoteThemis } from './remote-themis.ts';
+import type { Themis } from './themis.ts';
 
 /** Throws the errors of `attachedStore`. */
 export async function attach(folder: string, sublevel?: string): Promise<Themis | Unattached> {

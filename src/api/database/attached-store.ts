@@ -1,16 +1,16 @@
 /** Uses a store through the process that has it open. */
 
-import { Caller } from '../../network/frames/index.js';
+import { Caller } from '../../network/frames/index.ts';
 import {
   ask,
   DirectLink,
   greetOwner,
   RemoteStore,
   requireUpgradedOwner,
-} from '../../network/session/index.js';
-import { KeyShards, SlotMap } from '../../protocols/metadata/index.js';
-import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
+} from '../../network/session/index.ts';
+import { KeyShards, SlotMap } from '../../protocols/metadata/index.ts';
+import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.ts';
 import {
   callOwner,
   type FramePort,
@@ -21,9 +21,9 @@ import {
   nodeTimers,
   systemFailure,
   unlessRefused,
-} from '../../runtime/io/index.js';
-import { loadKernel } from '../../runtime/kernel/index.js';
-import type { OpenStore, PublicStore } from '../../store/contract/index.js';
+} from '../../runtime/io/index.ts';
+import { loadKernel } from '../../runtime/kernel/index.ts';
+import type { OpenStore, PublicStore } from '../../store/contract/index.ts';
 import {
   ArchiveNote,
   acquireReadLock,
@@ -31,7 +31,7 @@ import {
   excludeWriters,
   lockFileIn,
   unchangingStore,
-} from '../../store/core/index.js';
+} from '../../store/core/index.ts';
 
 const timers = nodeTimers();
 const clock = nodeClock();

@@ -6,7 +6,7 @@
  * goes before everything that waits for that update, which rules out deadlocks.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { assert, Deferred, invalid } from '../../runtime/base/index.js';
+import { assert, Deferred, invalid } from '../../runtime/base/index.ts';
 
 /** Names of keys, or `all` for an iterator. */
 type CallKeys = readonly string[] | 'all';

@@ -21,7 +21,7 @@ import {
   type Fence,
   type LeaseArbitration,
   readFence,
-} from '../../protocols/leases/index.js';
+} from '../../protocols/leases/index.ts';
 import {
   type Attempt,
   endedError,
@@ -30,11 +30,11 @@ import {
   nameOf,
   type TransactionOperation,
   type VersionRead,
-} from '../../protocols/transaction/index.js';
-import { assert, invalid, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { checkUserKey, pagesOf } from '../../storage/state/index.js';
-import { checkKey, copyOf, expiryOf, isKeyList, type Lifetime } from '../../store/writes/index.js';
+} from '../../protocols/transaction/index.ts';
+import { assert, invalid, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { checkUserKey, pagesOf } from '../../storage/state/index.ts';
+import { checkKey, copyOf, expiryOf, isKeyList, type Lifetime } from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   callOptions,
@@ -63,8 +63,8 @@ import {
   versionConflict,
   type WriteConditions,
   withFence,
-} from '../level/index.js';
-import { CallOrder, type PendingCall } from './call-order.js';
+} from '../level/index.ts';
+import { CallOrder, type PendingCall } from './call-order.ts';
 
 type LimitedOptions = KeyOptions & { readonly limit?: number };
 

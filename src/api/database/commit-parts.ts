@@ -1,9 +1,9 @@
 /** Validates, encodes and copies the operations of `db.commit`, within its call. */
-import { nameOf } from '../../protocols/transaction/index.js';
-import { invalid } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { checkUserKey } from '../../storage/state/index.js';
-import { checkKey, expiryOf, type Lifetime, mayRepeatKey } from '../../store/writes/index.js';
+import { nameOf } from '../../protocols/transaction/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { checkUserKey } from '../../storage/state/index.ts';
+import { checkKey, expiryOf, type Lifetime, mayRepeatKey } from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   callOptions,
@@ -18,9 +18,9 @@ import {
   quotedKey,
   rootOf,
   shown,
-} from '../level/index.js';
-import { type CommitTarget, commitPart, type ModulePart } from './commit-types.js';
-import { counterForm } from './increment-options.js';
+} from '../level/index.ts';
+import { type CommitTarget, commitPart, type ModulePart } from './commit-types.ts';
+import { counterForm } from './increment-options.ts';
 
 /** The fields of any operation, as a program without types may give them. */
 export interface GivenOperation extends Lifetime {

@@ -1,6 +1,6 @@
 /** Turns the operations of `db.commit` into the steps of a command, and its outcome into a result. */
-import { brokenFence, type Fence } from '../../protocols/leases/index.js';
-import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.js';
+import { brokenFence, type Fence } from '../../protocols/leases/index.ts';
+import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.ts';
 import {
   assert,
   bufferOf,
@@ -8,8 +8,8 @@ import {
   isThemisError,
   must,
   ThemisError,
-} from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
+} from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
 import {
   type CommandOutcome,
   type CommandPlan,
@@ -18,15 +18,15 @@ import {
   type RefusedCommand,
   type Step,
   stoppedClock,
-} from '../../store/writes/index.js';
-import { additionOf, incrementRefused, quotedKey } from '../level/index.js';
+} from '../../store/writes/index.ts';
+import { additionOf, incrementRefused, quotedKey } from '../level/index.ts';
 import {
   type CommitKeyPart,
   type CommitPart,
   earlierWrites,
   type PlannedPart,
-} from './commit-parts.js';
-import type { CommitResult } from './commit-types.js';
+} from './commit-parts.ts';
+import type { CommitResult } from './commit-types.ts';
 
 type WallClock = Pick<Clock, 'wallMs'>;
 

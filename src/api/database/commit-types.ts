@@ -1,9 +1,9 @@
 /** The public types of `db.commit`. */
-import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import type { Lifetime, PlanGet } from '../../store/writes/index.js';
-import type { SignalOptions, Sublevel, WriteConditions } from '../level/index.js';
-import type { WriteEncodings } from './transaction.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import type { Lifetime, PlanGet } from '../../store/writes/index.ts';
+import type { SignalOptions, Sublevel, WriteConditions } from '../level/index.ts';
+import type { WriteEncodings } from './transaction.ts';
 
 export interface CommitOptions extends SignalOptions, Pick<WriteConditions, 'lease'> {}
 

@@ -4,16 +4,16 @@
  * A hook or a listener must see each sum as a value. So if the commit writes a level with one, a
  * transaction decides the same plan, and passes its writes through the hooks.
  */
-import { checkHolders, type Fence } from '../../protocols/leases/index.js';
-import { compareKeys, inCallerContext, must } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { kinds } from '../../runtime/slo/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import { checkHolders, type Fence } from '../../protocols/leases/index.ts';
+import { compareKeys, inCallerContext, must } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { kinds } from '../../runtime/slo/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   type CommandOutcome,
   type DecidedCommands,
   decideCommands,
-} from '../../store/writes/index.js';
+} from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   abortable,
@@ -26,12 +26,12 @@ import {
   ownOptions,
   unlessNoSignal,
   withFence,
-} from '../level/index.js';
-import { type CommitPart, commitParts, type GivenOperation } from './commit-parts.js';
-import { CommitPlan } from './commit-plan.js';
-import type { CommitOptions, CommitResult } from './commit-types.js';
-import { counterForm } from './increment-options.js';
-import { attemptOf, type Transaction, type TransactionBatch } from './transaction.js';
+} from '../level/index.ts';
+import { type CommitPart, commitParts, type GivenOperation } from './commit-parts.ts';
+import { CommitPlan } from './commit-plan.ts';
+import type { CommitOptions, CommitResult } from './commit-types.ts';
+import { counterForm } from './increment-options.ts';
+import { attemptOf, type Transaction, type TransactionBatch } from './transaction.ts';
 
 type AnyTransaction = Transaction<unknown, unknown>;
 /** An operation as its hooks get it, without its conditions. */

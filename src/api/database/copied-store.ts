@@ -1,17 +1,17 @@
 /** The stores that commands copy: that of a database, or what the folder of a stopped node has. */
-import { readSurvivors } from '../../cluster/member/index.js';
-import { hasDiverged, nodeMachine } from '../../cluster/replica/index.js';
-import { wholePath } from '../../runtime/io/index.js';
+import { readSurvivors } from '../../cluster/member/index.ts';
+import { hasDiverged, nodeMachine } from '../../cluster/replica/index.ts';
+import { wholePath } from '../../runtime/io/index.ts';
 import {
   type BackupOptions,
   type BackupReport,
   backUp,
   type CopiedStore,
-} from '../../store/backup/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { openedStore } from '../level/index.js';
-import { backupPorts } from './open-any-store.js';
-import type { Themis } from './themis.js';
+} from '../../store/backup/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { openedStore } from '../level/index.ts';
+import { backupPorts } from './open-any-store.ts';
+import type { Themis } from './themis.ts';
 
 /** The database must be open. */
 export function storeOf<K, V>(db: Themis<K, V>): PublicStore {

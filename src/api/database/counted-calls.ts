@@ -1,8 +1,8 @@
 /** Counts the calls that Themis adds to those of abstract-level. */
 
-import { Deferred } from '../../runtime/base/index.js';
-import { kinds } from '../../runtime/slo/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import { Deferred } from '../../runtime/base/index.ts';
+import { kinds } from '../../runtime/slo/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 
 export function timedRead<T>({ calls }: PublicStore, read: () => Promise<T>) {
   return calls.end(kinds.read, calls.begin(kinds.read), read());

@@ -1,7 +1,7 @@
 /** Derives the types of keys and values from the encodings in the options. */
 import type { Transcoder } from 'abstract-level';
-import type { EncodingOption } from '../../runtime/config/index.js';
-import type { Tuple } from '../level/index.js';
+import type { EncodingOption } from '../../runtime/config/index.ts';
+import type { Tuple } from '../level/index.ts';
 
 export interface Encodings<KE extends EncodingOption, VE extends EncodingOption> {
   readonly keyEncoding?: KE | undefined;

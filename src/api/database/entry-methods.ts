@@ -1,8 +1,8 @@
 /** Reads and updates of single entries, common to databases and sublevels. */
 
-import type { Isolation, ProtocolName } from '../../protocols/transaction/index.js';
-import type { Lifetime } from '../../store/writes/index.js';
-import type { KeyOptions, SignalOptions, WriteConditions } from '../level/index.js';
+import type { Isolation, ProtocolName } from '../../protocols/transaction/index.ts';
+import type { Lifetime } from '../../store/writes/index.ts';
+import type { KeyOptions, SignalOptions, WriteConditions } from '../level/index.ts';
 
 export interface TransactionOptions extends SignalOptions, Pick<WriteConditions, 'lease'> {
   /** How long the callback may take each time it runs, in milliseconds. Default 10,000. */

@@ -1,5 +1,5 @@
 /** The arguments of `increment`, common to databases, sublevels and transactions. */
-import { invalid } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.ts';
 import {
   type AnyLevel,
   builtInOf,
@@ -8,8 +8,8 @@ import {
   isHooked,
   levelIn,
   optionsOf,
-} from '../level/index.js';
-import type { IncrementOptions } from './entry-methods.js';
+} from '../level/index.ts';
+import type { IncrementOptions } from './entry-methods.ts';
 
 /** The encodings that read decimal digits back, each with its form of a number. */
 const counterForms = new Map<string | undefined, (sum: number) => unknown>([

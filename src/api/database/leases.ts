@@ -10,13 +10,13 @@ import {
   leaseNameOf,
   leaseRecordKeys,
   uniqueId,
-} from '../../protocols/leases/index.js';
-import { harmless, inParallel } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { pagesOf } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { abortable, callOptions, onAbort, type SignalOptions } from '../level/index.js';
-import { signalled } from './unfinished-work.js';
+} from '../../protocols/leases/index.ts';
+import { harmless, inParallel } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { pagesOf } from '../../storage/state/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { abortable, callOptions, onAbort, type SignalOptions } from '../level/index.ts';
+import { signalled } from './unfinished-work.ts';
 
 export interface LeaseOptions extends SignalOptions {
   /** How long the lease outlasts its holder, in milliseconds: 100 to 3,600,000. Default 10,000. */

@@ -9,10 +9,10 @@
  *
  * On Linux a silent command is known by its claim of the folder.
  */
-import { Caller } from '../../network/frames/index.js';
-import { greetOwner } from '../../network/session/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { Caller } from '../../network/frames/index.ts';
+import { greetOwner } from '../../network/session/index.ts';
+import { isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   callOwner,
   isLockedHere,
@@ -22,9 +22,9 @@ import {
   nodeTimers,
   unlessRefused,
   within,
-} from '../../runtime/io/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { claimForCommand, lockFileIn } from '../../store/core/index.js';
+} from '../../runtime/io/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { claimForCommand, lockFileIn } from '../../store/core/index.ts';
 
 const loop = { timers: nodeTimers(), keepAlive: keepProcessAlive };
 const clock = nodeClock();

@@ -2,12 +2,12 @@
  * Opens what the options ask for, or what the folder holds: one log, or a cluster in this process.
  */
 
-import { invalid, isThemisError, type ThemisError } from '../../runtime/base/index.js';
+import { invalid, isThemisError, type ThemisError } from '../../runtime/base/index.ts';
 import {
   archiveOptionNames,
   refuseInlineCommit,
   type ValidatedOptions,
-} from '../../runtime/config/index.js';
+} from '../../runtime/config/index.ts';
 import {
   nodeBackgroundFiles,
   nodeClock,
@@ -15,9 +15,9 @@ import {
   nodeTimers,
   requireSyncs,
   systemFailure,
-} from '../../runtime/io/index.js';
-import type { BackupPorts } from '../../store/backup/index.js';
-import { type OpenStore, requireErased, type StoreUse } from '../../store/contract/index.js';
+} from '../../runtime/io/index.ts';
+import type { BackupPorts } from '../../store/backup/index.ts';
+import { type OpenStore, requireErased, type StoreUse } from '../../store/contract/index.ts';
 import {
   ArchiveNote,
   checkFolderAt,
@@ -28,9 +28,9 @@ import {
   refuseCopyInProgress,
   requireWritable,
   unchangingStore,
-} from '../../store/core/index.js';
-import type { EmbeddedStore } from './open-archived.js';
-import { serveFolder } from './served-folder.js';
+} from '../../store/core/index.ts';
+import type { EmbeddedStore } from './open-archived.ts';
+import { serveFolder } from './served-folder.ts';
 
 /** Refuses options that contradict each other, without a look at the folder. */
 export function checkOpen(options: ValidatedOptions): void {
@@ -54,7 +54,7 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
   if (use.writesCopy !== true) refuseCopyInProgress(options.location);
   const isArchived = archiveOptionNames.some((name) => options[name] !== undefined);
   if (!isArchived && options.restore === 'never') return openEmbedded(options, use);
-  const { openArchived } = await import('./open-archived.js');
+  const { openArchived } = await import('./open-archived.ts');
   return openArchived(options, backupPorts(), (own) => openEmbedded(own, use));
 };
 
@@ -95,7 +95,7 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
   }
   refuseInlineCommit(options);
   if (shared) throw sharedWithReplicas();
-  const { openReplicas } = await import('./open-replicas.js');
+  const { openReplicas } = await import('./open-replicas.ts');
   const store = await openReplicas(options, use);
   return readOnly ? store : served(store);
 }

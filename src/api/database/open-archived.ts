@@ -3,16 +3,16 @@
  * one from that archive. Loaded on demand, with the code for buckets.
  */
 
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { isUrl, type ValidatedOptions } from '../../runtime/config/index.js';
-import { type EventRecorder, isAtLeast } from '../../runtime/events/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { isUrl, type ValidatedOptions } from '../../runtime/config/index.ts';
+import { type EventRecorder, isAtLeast } from '../../runtime/events/index.ts';
 import {
   keepProcessAlive,
   makeWithParents,
   nodeRuntime,
   parentOf,
   systemFailure,
-} from '../../runtime/io/index.js';
+} from '../../runtime/io/index.ts';
 import {
   Archiver,
   type BackupPorts,
@@ -20,9 +20,9 @@ import {
   type RestorePoint,
   recordRestore,
   restoreToFolder,
-} from '../../store/backup/index.js';
-import type { ArchiveBinding, PublicStore } from '../../store/contract/index.js';
-import { decisionAt, inspectFolder } from '../../store/core/index.js';
+} from '../../store/backup/index.ts';
+import type { ArchiveBinding, PublicStore } from '../../store/contract/index.ts';
+import { decisionAt, inspectFolder } from '../../store/core/index.ts';
 
 /** A read-only store has no archive. */
 export type EmbeddedStore = PublicStore & { readonly archive?: ArchiveBinding };

@@ -1,6 +1,6 @@
 /** A database in memory: a plain store on the backend of volatile-backend.ts. */
 
-import { invalid, type ThemisError } from '../../runtime/base/index.js';
+import { invalid, type ThemisError } from '../../runtime/base/index.ts';
 import {
   type EncodingOption,
   limits,
@@ -8,14 +8,14 @@ import {
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,
-} from '../../runtime/config/index.js';
-import { globalTiming } from '../../runtime/io/index.js';
-import type { OpenStore, PublicStore } from '../../store/contract/index.js';
-import { type Backend, loadVolatileBackends, openStoreOn } from '../../store/core/index.js';
-import { type DiskUsage, diskUsageOf } from '../level/index.js';
-import type { Decoded, Encodings } from './encodings.js';
-import { opened } from './open.js';
-import { entryUsage, Themis } from './themis.js';
+} from '../../runtime/config/index.ts';
+import { globalTiming } from '../../runtime/io/index.ts';
+import type { OpenStore, PublicStore } from '../../store/contract/index.ts';
+import { type Backend, loadVolatileBackends, openStoreOn } from '../../store/core/index.ts';
+import { type DiskUsage, diskUsageOf } from '../level/index.ts';
+import type { Decoded, Encodings } from './encodings.ts';
+import { opened } from './open.ts';
+import { entryUsage, Themis } from './themis.ts';
 
 /** Every other option needs a disk, a thread, the addon or a cluster. */
 const memoryOptionNames = [

@@ -1,14 +1,14 @@
 /** Opens a cluster in this process. Loaded on demand: a plain store needs none of its code. */
-import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.js';
-import { planMemory, type ValidatedOptions } from '../../runtime/config/index.js';
-import { nodeFileSystem } from '../../runtime/io/index.js';
-import { loadKernel } from '../../runtime/kernel/index.js';
-import type { PublicStore, StoreUse } from '../../store/contract/index.js';
+import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.ts';
+import { planMemory, type ValidatedOptions } from '../../runtime/config/index.ts';
+import { nodeFileSystem } from '../../runtime/io/index.ts';
+import { loadKernel } from '../../runtime/kernel/index.ts';
+import type { PublicStore, StoreUse } from '../../store/contract/index.ts';
 import {
   adviseSharing,
   type ClusterBackends,
   createClusterBackends,
-} from '../../store/core/index.js';
+} from '../../store/core/index.ts';
 
 export async function openReplicas(options: ValidatedOptions, use: StoreUse): Promise<PublicStore> {
   const createBackends = () => clusterBackendsFor(options, use);

@@ -1,14 +1,14 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { isThemisError, unpoolFields } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import { isThemisError, unpoolFields } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   type CommitStream,
   positionInvalid,
   readPosition,
   type WatchSince,
-} from '../../store/watch/index.js';
+} from '../../store/watch/index.ts';
 import {
   type AnyLevel,
   bytesOf,
@@ -20,8 +20,8 @@ import {
   type Sublevel,
   storedRange,
   ThemisSnapshot,
-} from '../level/index.js';
-import { type PutDecoder, Watch } from './watch.js';
+} from '../level/index.ts';
+import { type PutDecoder, Watch } from './watch.ts';
 
 /** An internal option of `watch`: a PutDecoder, which replaces the encoding of values. */
 export const putDecoder = Symbol('putDecoder');

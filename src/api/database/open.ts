@@ -1,12 +1,12 @@
 /** Opens a database and waits until it serves. */
-import { isThemisError } from '../../runtime/base/index.js';
+import { isThemisError } from '../../runtime/base/index.ts';
 import {
   type EncodingOption,
   type ThemisOptions,
   validateOptions,
-} from '../../runtime/config/index.js';
-import type { Decoded, Encodings } from './encodings.js';
-import { Themis } from './themis.js';
+} from '../../runtime/config/index.ts';
+import type { Decoded, Encodings } from './encodings.ts';
+import { Themis } from './themis.ts';
 
 /**
  * Opens (and by default creates) the database in a folder.

@@ -10,15 +10,15 @@
  * A write with a plan is a command. It needs no latch if the store proposes it within its call.
  */
 
-import { readingWork } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import { readingWork } from '../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   isKeyList,
   type PlanGet,
   runOwnTransaction,
   type WriteOrder,
-} from '../../store/writes/index.js';
+} from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   abortable,
@@ -26,7 +26,7 @@ import {
   type EncodedOperation,
   isListened,
   writeOrderOf,
-} from '../level/index.js';
+} from '../level/index.ts';
 
 /** Key of the database's method that runs an OrderedCall. */
 export const inCallOrder = Symbol('inCallOrder');

@@ -1,5 +1,5 @@
 /** Passes the errors of listeners unchanged through work that retries or wraps errors. */
-import { inCallerContext, ThemisError } from '../../runtime/base/index.js';
+import { inCallerContext, ThemisError } from '../../runtime/base/index.ts';
 
 interface Listeners {
   readonly onProgress?: (progress: never) => void;

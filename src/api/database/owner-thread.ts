@@ -1,13 +1,13 @@
 /** A handle's end of the thread that owns a shared folder (shared-owner.ts). */
-import { uniqueId } from '../../protocols/leases/index.js';
-import { harmless, type ThemisEvent } from '../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import { EventLog } from '../../runtime/events/index.js';
-import { nodeClock, nodeTimers, removeSocketAtExit, within } from '../../runtime/io/index.js';
-import { ResidentThread, workerUrls } from '../../runtime/pool/index.js';
-import type { Collected } from '../../runtime/telemetry/index.js';
-import { keepLevelDbLoaded, register } from '../../store/core/index.js';
-import type { OwnerJob, OwnerRequest } from './shared-owner.js';
+import { uniqueId } from '../../protocols/leases/index.ts';
+import { harmless, type ThemisEvent } from '../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.ts';
+import { EventLog } from '../../runtime/events/index.ts';
+import { nodeClock, nodeTimers, removeSocketAtExit, within } from '../../runtime/io/index.ts';
+import { ResidentThread, workerUrls } from '../../runtime/pool/index.ts';
+import type { Collected } from '../../runtime/telemetry/index.ts';
+import { keepLevelDbLoaded, register } from '../../store/core/index.ts';
+import type { OwnerJob, OwnerRequest } from './shared-owner.ts';
 
 /** Invariant: the state only advances, so a thread owns the folder once at most. */
 export class OwnerThread {

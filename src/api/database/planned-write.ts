@@ -1,10 +1,10 @@
 /** Sends the write of a module as a command, if the module can compute it from stored values. */
-import { brokenFence, checkHolders, type Fence } from '../../protocols/leases/index.js';
-import { assert, inCallerContext, isThemisError } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { kinds } from '../../runtime/slo/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import type { CommandOutcome, CommandPlan, Step } from '../../store/writes/index.js';
+import { brokenFence, checkHolders, type Fence } from '../../protocols/leases/index.ts';
+import { assert, inCallerContext, isThemisError } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { kinds } from '../../runtime/slo/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import type { CommandOutcome, CommandPlan, Step } from '../../store/writes/index.ts';
 import {
   abortable,
   checkedWrite,
@@ -14,8 +14,8 @@ import {
   throwWithCaller,
   unlessNoSignal,
   withFence,
-} from '../level/index.js';
-import { type KeyedWrite, nextWrite, type OrderedCall, type WritePlan } from './ordered-call.js';
+} from '../level/index.ts';
+import { type KeyedWrite, nextWrite, type OrderedCall, type WritePlan } from './ordered-call.ts';
 
 /** Null unless the plan of a call is proposed now. */
 export function plannedAtOnce<Write extends KeyedWrite, T>(

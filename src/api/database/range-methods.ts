@@ -1,8 +1,8 @@
 /** The methods that Themis adds for ranges, common to databases, sublevels and transactions. */
 import type { AbstractSnapshot } from 'abstract-level';
-import { isThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { pagesOf, reservedKeysStart } from '../../storage/state/index.js';
+import { isThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { pagesOf, reservedKeysStart } from '../../storage/state/index.ts';
 import {
   type AnyLevel,
   EntryTally,
@@ -13,7 +13,7 @@ import {
   levelRange,
   type OptionsCheck,
   storedRange,
-} from '../level/index.js';
+} from '../level/index.ts';
 
 /** A range of keys, with the options of its call. */
 export interface RangeOptions<K = string> extends KeyBounds<K>, KeyOptions {}

@@ -1,14 +1,14 @@
 /** `db.getEntry`: a value with its version and its expiry time. */
 
-import { type Attempt, readingWork } from '../../protocols/transaction/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { ownKey } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { runOwnTransaction } from '../../store/writes/index.js';
-import { CallbackScope, codecOf, keptKey, levelIn, ownOptions } from '../level/index.js';
-import { CallbackWrites } from './callback-writes.js';
-import type { EntryOptions, ValueEntry } from './entry-methods.js';
-import { Transaction, type TransactionLevel } from './transaction.js';
+import { type Attempt, readingWork } from '../../protocols/transaction/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { ownKey } from '../../storage/state/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { runOwnTransaction } from '../../store/writes/index.ts';
+import { CallbackScope, codecOf, keptKey, levelIn, ownOptions } from '../level/index.ts';
+import { CallbackWrites } from './callback-writes.ts';
+import type { EntryOptions, ValueEntry } from './entry-methods.ts';
+import { Transaction, type TransactionLevel } from './transaction.ts';
 
 /** Reads an entry by one call, or in a transaction. The callback of another one may call it. */
 export function readEntry<K, V>(

@@ -1,8 +1,8 @@
 /** Databases over a store that another process, or another database, has opened. */
-import { openedStore } from '../level/index.js';
-import { opened } from './open.js';
-import { sublevelStore } from './sublevel-store.js';
-import { Themis } from './themis.js';
+import { openedStore } from '../level/index.ts';
+import { opened } from './open.ts';
+import { sublevelStore } from './sublevel-store.ts';
+import { Themis } from './themis.ts';
 
 /** Marks a client of a cluster, beside which programs of the previous release may run. */
 export const ofCluster = Symbol('ofCluster');

@@ -1,8 +1,8 @@
 /** The options of `repair` and `scrub`, and their common job. */
-import type { RepairJob, RepairRequest } from '../../storage/blob/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import type { SignalOptions } from '../level/index.js';
-import { withOwnErrors } from './own-errors.js';
+import type { RepairJob, RepairRequest } from '../../storage/blob/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import type { SignalOptions } from '../level/index.ts';
+import { withOwnErrors } from './own-errors.ts';
 
 export interface ProgressOptions extends SignalOptions {
   /** Called as the job progresses. */

@@ -1,20 +1,20 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
 import { randomUUID } from 'node:crypto';
-import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.ts';
 import {
   archiveOptionNames,
   type ThemisOptions,
   validateOptions,
-} from '../../runtime/config/index.js';
+} from '../../runtime/config/index.ts';
 import {
   coded,
   nodeBackgroundFiles,
   nodeClock,
   nodeFileSystem,
   wholePath,
-} from '../../runtime/io/index.js';
-import { unlessDamaged } from '../../storage/state/index.js';
+} from '../../runtime/io/index.ts';
+import { unlessDamaged } from '../../storage/state/index.ts';
 import {
   asBackupIfOne,
   type BackupOptions,
@@ -32,18 +32,18 @@ import {
   withoutLost,
   withoutLostRanges,
   withTotals,
-} from '../../store/backup/index.js';
+} from '../../store/backup/index.ts';
 import {
   refuseHalfRestored,
   type StoreSpace,
   unfinishedRestore,
-} from '../../store/contract/index.js';
-import { checkFolderAt, databaseOptions, inspectFolder } from '../../store/core/index.js';
-import { openedStore, surveyedHealth } from '../level/index.js';
-import { backupPorts, openAnyStore, refuseClusterOptions } from './open-any-store.js';
-import { withOwnErrors } from './own-errors.js';
-import { wholeStore } from './sublevel-store.js';
-import { Themis } from './themis.js';
+} from '../../store/contract/index.ts';
+import { checkFolderAt, databaseOptions, inspectFolder } from '../../store/core/index.ts';
+import { openedStore, surveyedHealth } from '../level/index.ts';
+import { backupPorts, openAnyStore, refuseClusterOptions } from './open-any-store.ts';
+import { withOwnErrors } from './own-errors.ts';
+import { wholeStore } from './sublevel-store.ts';
+import { Themis } from './themis.ts';
 
 export interface RestoreOptions extends BackupOptions {
   /** Options of a new store: it may have replicas or devices that the old one did not have. */

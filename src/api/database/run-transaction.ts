@@ -15,7 +15,7 @@
  * Invariant: every run but the latest has ended.
  */
 
-import { fenceWrite } from '../../protocols/leases/index.js';
+import { fenceWrite } from '../../protocols/leases/index.ts';
 import type {
   Attempt,
   Isolation,
@@ -23,11 +23,11 @@ import type {
   OutcomeReceiver,
   TransactionOperation,
   TransactionWork,
-} from '../../protocols/transaction/index.js';
-import { callerContext, codeOf, must, ThemisError } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { excuse, kinds } from '../../runtime/slo/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+} from '../../protocols/transaction/index.ts';
+import { callerContext, codeOf, must, ThemisError } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { excuse, kinds } from '../../runtime/slo/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   abortable,
   CallbackScope,
@@ -40,12 +40,12 @@ import {
   noteInheritedWrite,
   ownScope,
   sendCommit,
-} from '../level/index.js';
-import { CallbackWrites } from './callback-writes.js';
-import type { TransactionOptions } from './entry-methods.js';
-import { type CallbackRun, soleUpdate, Transaction, type TransactionLevel } from './transaction.js';
-import { checkedTerms, type TransactionTerms } from './transaction-terms.js';
-import { type SoleUpdate, UpdateGroups, updatedKey } from './update-groups.js';
+} from '../level/index.ts';
+import { CallbackWrites } from './callback-writes.ts';
+import type { TransactionOptions } from './entry-methods.ts';
+import { type CallbackRun, soleUpdate, Transaction, type TransactionLevel } from './transaction.ts';
+import { checkedTerms, type TransactionTerms } from './transaction-terms.ts';
+import { type SoleUpdate, UpdateGroups, updatedKey } from './update-groups.ts';
 
 interface TransactionCall<K, V, T> {
   readonly db: TransactionLevel<K, V>;

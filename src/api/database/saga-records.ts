@@ -6,26 +6,26 @@ import {
   type SagaDatabase,
   type SagaRecords,
   type SagaStatus,
-} from '../../protocols/saga/index.js';
+} from '../../protocols/saga/index.ts';
 import {
   type Attempt,
   defaultBudget,
   type TransactionOperation,
-} from '../../protocols/transaction/index.js';
-import { bufferOf, invalid, isBytes, latin1, utf8Bytes } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+} from '../../protocols/transaction/index.ts';
+import { bufferOf, invalid, isBytes, latin1, utf8Bytes } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   type CallbackScope,
   levelOf,
   meantBy,
   observeWrites,
   type Sublevel,
-} from '../level/index.js';
-import { runTransaction } from './run-transaction.js';
-import type { Transaction } from './transaction.js';
+} from '../level/index.ts';
+import { runTransaction } from './run-transaction.ts';
+import type { Transaction } from './transaction.ts';
 
 const pageRecords = 256;
 

@@ -3,14 +3,14 @@
  * the event loop of its program.
  */
 import type { MessagePort } from 'node:worker_threads';
-import type { SharedOwner, Sharing } from '../../network/session/index.js';
-import { Deferred, harmless } from '../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import { nodeClock, nodeTimers, pause, within } from '../../runtime/io/index.js';
-import { answerRequests, createThreadPort } from '../../runtime/pool/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { openAnyStore } from './open-any-store.js';
-import { serveFolder } from './served-folder.js';
+import type { SharedOwner, Sharing } from '../../network/session/index.ts';
+import { Deferred, harmless } from '../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.ts';
+import { nodeClock, nodeTimers, pause, within } from '../../runtime/io/index.ts';
+import { answerRequests, createThreadPort } from '../../runtime/pool/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { openAnyStore } from './open-any-store.ts';
+import { serveFolder } from './served-folder.ts';
 
 const clock = nodeClock();
 const timers = nodeTimers();

@@ -6,8 +6,8 @@
  *   a saga's record       prefix | the reserved key, which sorts after all keys of the user
  *   a lease's key         the reserved key of the lease `prefix | name`, where its arbiter reads it
  */
-import { fenceKeyOf, isLeaseKey, leaseNameOf, recordKeyOf } from '../../protocols/leases/index.js';
-import { assert, copyBytes, type KeyRange, sublevelBounds } from '../../runtime/base/index.js';
+import { fenceKeyOf, isLeaseKey, leaseNameOf, recordKeyOf } from '../../protocols/leases/index.ts';
+import { assert, copyBytes, type KeyRange, sublevelBounds } from '../../runtime/base/index.ts';
 import {
   BlobReference,
   type EntryVisitor,
@@ -21,8 +21,8 @@ import {
   type StateQuery,
   type StoreCursor,
   skipOf,
-} from '../../storage/state/index.js';
-import { checkKey } from '../../store/writes/index.js';
+} from '../../storage/state/index.ts';
+import { checkKey } from '../../store/writes/index.ts';
 
 interface HasKey {
   readonly key: Uint8Array;

@@ -8,7 +8,7 @@
  * Invariant: each view below names every member of its interface, so a new member does not compile
  * until it is translated. Reports, devices and snapshots are those of the whole store.
  */
-import { isLeaseKey, type LeaseArbitration } from '../../protocols/leases/index.js';
+import { isLeaseKey, type LeaseArbitration } from '../../protocols/leases/index.ts';
 import type {
   Attempt,
   KeySpan,
@@ -16,19 +16,19 @@ import type {
   Reads,
   Transactions,
   TransactionWork,
-} from '../../protocols/transaction/index.js';
-import { invalid, isThemisError, unpoolFields } from '../../runtime/base/index.js';
-import { far } from '../../storage/state/index.js';
-import type { BlobSource, PublicStore } from '../../store/contract/index.js';
-import type { StoreWatches } from '../../store/watch/index.js';
+} from '../../protocols/transaction/index.ts';
+import { invalid, isThemisError, unpoolFields } from '../../runtime/base/index.ts';
+import { far } from '../../storage/state/index.ts';
+import type { BlobSource, PublicStore } from '../../store/contract/index.ts';
+import type { StoreWatches } from '../../store/watch/index.ts';
 import {
   type Commands,
   isKeyList,
   notFound,
   type StoreCommand,
   type WriteOrder,
-} from '../../store/writes/index.js';
-import { SublevelKeys } from './sublevel-keys.js';
+} from '../../store/writes/index.ts';
+import { SublevelKeys } from './sublevel-keys.ts';
 
 /** Has every member of T, also the optional ones. */
 type Complete<T> = { readonly [Name in keyof Required<T>]: T[Name] };

@@ -17,11 +17,11 @@ import {
   inCallerContext,
   invalid,
   ThemisError,
-} from '../../runtime/base/index.js';
-import type { EncodingOption } from '../../runtime/config/index.js';
-import { queueMicrotask } from '../../runtime/io/index.js';
-import type { ValueStat } from '../../store/contract/index.js';
-import { checkTtl } from '../../store/writes/index.js';
+} from '../../runtime/base/index.ts';
+import type { EncodingOption } from '../../runtime/config/index.ts';
+import { queueMicrotask } from '../../runtime/io/index.ts';
+import type { ValueStat } from '../../store/contract/index.ts';
+import { checkTtl } from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   addEncodings,
@@ -44,17 +44,17 @@ import {
   versionOfWrite,
   withEncodings,
   withStrictDefaults,
-} from '../level/index.js';
-import type { Decoded, Encodings } from './encodings.js';
+} from '../level/index.ts';
+import type { Decoded, Encodings } from './encodings.ts';
 import type {
   EntryMethods,
   EntryOptions,
   TransactionOptions,
   UpdateOptions,
   ValueEntry,
-} from './entry-methods.js';
-import { type IncrementArguments, withAmount } from './increment-options.js';
-import type { WatchOptions, WithoutValues } from './open-watch.js';
+} from './entry-methods.ts';
+import { type IncrementArguments, withAmount } from './increment-options.ts';
+import type { WatchOptions, WithoutValues } from './open-watch.ts';
 import {
   type CompactOptions,
   type CountOptions,
@@ -62,9 +62,9 @@ import {
   isRangeCall,
   type RangeOptions,
   type SpanArguments,
-} from './range-methods.js';
-import { type Transaction, updating } from './transaction.js';
-import type { Watch } from './watch.js';
+} from './range-methods.ts';
+import { type Transaction, updating } from './transaction.ts';
+import type { Watch } from './watch.ts';
 
 /** Methods of sublevels beyond abstract-level's; `Themis` documents them. */
 export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V> {

@@ -1,6 +1,6 @@
 /** Checks the arguments of `transaction`. */
 
-import { checkFence } from '../../protocols/leases/index.js';
+import { checkFence } from '../../protocols/leases/index.ts';
 import {
   commitProtocols,
   defaultBudget,
@@ -8,12 +8,12 @@ import {
   type Isolation,
   type ProtocolName,
   type TransactionBudget,
-} from '../../protocols/transaction/index.js';
-import { invalid } from '../../runtime/base/index.js';
-import { callOptions, isHooked, noOptions } from '../level/index.js';
-import type { TransactionOptions } from './entry-methods.js';
-import { soleUpdate } from './transaction.js';
-import type { SoleUpdate } from './update-groups.js';
+} from '../../protocols/transaction/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
+import { callOptions, isHooked, noOptions } from '../level/index.ts';
+import type { TransactionOptions } from './entry-methods.ts';
+import { soleUpdate } from './transaction.ts';
+import type { SoleUpdate } from './update-groups.ts';
 
 /** The options with their defaults. */
 export interface TransactionTerms {

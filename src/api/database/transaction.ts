@@ -19,17 +19,17 @@ import type {
   AbstractValueIterator,
   AbstractValueIteratorOptions,
 } from 'abstract-level';
-import { type Attempt, type Isolation, nameOf } from '../../protocols/transaction/index.js';
-import { harmless, invalid, type KeyRange, must } from '../../runtime/base/index.js';
+import { type Attempt, type Isolation, nameOf } from '../../protocols/transaction/index.ts';
+import { harmless, invalid, type KeyRange, must } from '../../runtime/base/index.ts';
 import {
   checkUserKey,
   type EntryVisitor,
   far,
   type StateQuery,
   type StoreCursor,
-} from '../../storage/state/index.js';
-import { WaitingCursor } from '../../store/scans/index.js';
-import { asNoCounter, type Lifetime, planIncrement } from '../../store/writes/index.js';
+} from '../../storage/state/index.ts';
+import { WaitingCursor } from '../../store/scans/index.ts';
+import { asNoCounter, type Lifetime, planIncrement } from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   builtInOf,
@@ -55,12 +55,12 @@ import {
   type TupleScanOptions,
   type WriteConditions,
   withoutIndex,
-} from '../level/index.js';
-import { type PendingCall, runChange } from './call-order.js';
-import type { CallbackWrites } from './callback-writes.js';
-import type { EntryOptions, IncrementOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
-import { checkIncrement, type IncrementArguments, withAmount } from './increment-options.js';
-import { type CountOptions, countKeys } from './range-methods.js';
+} from '../level/index.ts';
+import { type PendingCall, runChange } from './call-order.ts';
+import type { CallbackWrites } from './callback-writes.ts';
+import type { EntryOptions, IncrementOptions, UpdateOptions, ValueEntry } from './entry-methods.ts';
+import { checkIncrement, type IncrementArguments, withAmount } from './increment-options.ts';
+import { type CountOptions, countKeys } from './range-methods.ts';
 
 export const attemptOf = Symbol('attemptOf');
 export const readExpiry = Symbol('readExpiry');

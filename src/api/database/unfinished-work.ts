@@ -1,17 +1,17 @@
 /** `db.sagas` and `db.transactions`: the lists of unfinished work, whose calls take a signal. */
 
-import type { SagaStatus, Sagas } from '../../protocols/saga/index.js';
+import type { SagaStatus, Sagas } from '../../protocols/saga/index.ts';
 import type {
   TransactionListing,
   TransactionListOptions,
   TransactionOutcome,
   TransactionStatus,
   UnfinishedTransactions,
-} from '../../protocols/transaction/index.js';
-import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { abortable, callOptions, ownOptions, type SignalOptions } from '../level/index.js';
-import { listSagas, sagaOfSublevel } from './saga-records.js';
+} from '../../protocols/transaction/index.ts';
+import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { abortable, callOptions, ownOptions, type SignalOptions } from '../level/index.ts';
+import { listSagas, sagaOfSublevel } from './saga-records.ts';
 
 export interface SagaList {
   /**

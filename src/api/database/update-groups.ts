@@ -3,7 +3,7 @@
  * conditional write. Updates that wait for that latch, with no other call on the key between them,
  * form a group, and run in one transaction, in call order.
  */
-import { nameOf } from '../../protocols/transaction/index.js';
+import { nameOf } from '../../protocols/transaction/index.ts';
 import {
   type CallerContext,
   callerContext,
@@ -11,12 +11,12 @@ import {
   Deferred,
   invalid,
   must,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { atEndOfTick } from '../../runtime/io/index.js';
-import { excuse } from '../../runtime/slo/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import type { JoinWrite } from '../../store/writes/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { atEndOfTick } from '../../runtime/io/index.ts';
+import { excuse } from '../../runtime/slo/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import type { JoinWrite } from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   inContextOf,
@@ -24,9 +24,9 @@ import {
   isOptions,
   optionsOf,
   ownStoredKey,
-} from '../level/index.js';
-import type { UpdateOptions } from './entry-methods.js';
-import { afterSentWrites, runOrdered } from './ordered-call.js';
+} from '../level/index.ts';
+import type { UpdateOptions } from './entry-methods.ts';
+import { afterSentWrites, runOrdered } from './ordered-call.ts';
 
 type ChangeValue = (value: unknown) => unknown;
 type UpdatedStore = Pick<PublicStore, 'order' | 'pins' | 'transactions'>;

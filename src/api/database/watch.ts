@@ -5,9 +5,9 @@
  * Invariants of `Watch`: calls of `next` settle in call order; `position` never passes a commit
  * that `next` has not returned; the database holds the watch only while a `next` is pending.
  */
-import { assert, harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
-import type { CommitStream, RawChange } from '../../store/watch/index.js';
-import { type AnyLevel, abortable, onAbort } from '../level/index.js';
+import { assert, harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.ts';
+import type { CommitStream, RawChange } from '../../store/watch/index.ts';
+import { type AnyLevel, abortable, onAbort } from '../level/index.ts';
 
 export type Change<K = string, V = string> =
   | {

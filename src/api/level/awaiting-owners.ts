@@ -6,7 +6,7 @@
  * A chain ends at a promise that has several reactions, and at one that is settled by hand.
  */
 
-import type { OutcomeReceiver } from '../../protocols/transaction/index.js';
+import type { OutcomeReceiver } from '../../protocols/transaction/index.ts';
 
 type Await = <T, R>(
   outcome: Promise<T> | T,

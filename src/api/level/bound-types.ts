@@ -7,10 +7,10 @@
  * that follow the same elements, its *head*. A scalar is refused if it has a rival, and either no
  * key has its own type there, or the range would select the rival.
  */
-import { evictOldest, invalid, isBytes, type KeyRange } from '../../runtime/base/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
-import { type AnyLevel, prefixOf, rootOf } from './levels.js';
-import { decodeTuple, encodeTuple, type NullOrder, tuplesWithNext } from './tuple-keys.js';
+import { evictOldest, invalid, isBytes, type KeyRange } from '../../runtime/base/index.ts';
+import type { StoreCursor } from '../../storage/state/index.ts';
+import { type AnyLevel, prefixOf, rootOf } from './levels.ts';
+import { decodeTuple, encodeTuple, type NullOrder, tuplesWithNext } from './tuple-keys.ts';
 
 export const partTypes = [
   'string',

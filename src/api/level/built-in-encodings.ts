@@ -13,9 +13,9 @@ import {
   isBytes,
   keyAbovePrefix,
   utf8Bytes,
-} from '../../runtime/base/index.js';
-import { shown } from './call-options.js';
-import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
+} from '../../runtime/base/index.ts';
+import { shown } from './call-options.ts';
+import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.ts';
 
 type EncodingLevel = AbstractLevel<Uint8Array, unknown, unknown>;
 

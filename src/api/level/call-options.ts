@@ -5,9 +5,9 @@
  */
 import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { HeldLease } from '../../protocols/leases/index.js';
-import { invalid, withoutSecrets } from '../../runtime/base/index.js';
-import { meantBy, suggestion } from './near-misses.js';
+import { HeldLease } from '../../protocols/leases/index.ts';
+import { invalid, withoutSecrets } from '../../runtime/base/index.ts';
+import { meantBy, suggestion } from './near-misses.ts';
 
 export interface ValueRule {
   readonly accepts: (value: unknown) => boolean;

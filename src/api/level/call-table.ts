@@ -3,7 +3,7 @@
  * and those that it refuses. `OptionsCheck.check` applies a row. Code that copies or tests the
  * options of a write takes their names from here.
  */
-import { type CallRow, OptionsCheck, type ValueRule } from './call-options.js';
+import { type CallRow, OptionsCheck, type ValueRule } from './call-options.ts';
 
 function wholeNumber(min: number, max = Number.MAX_SAFE_INTEGER): ValueRule {
   return {

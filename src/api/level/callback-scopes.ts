@@ -17,16 +17,16 @@ import {
   type KeySpan,
   type OutcomeReceiver,
   type Transactions,
-} from '../../protocols/transaction/index.js';
+} from '../../protocols/transaction/index.ts';
 import {
   type CallerContext,
   harmless,
   type KeyRange,
   must,
   Waiters,
-} from '../../runtime/base/index.js';
-import { atEndOfTick } from '../../runtime/io/index.js';
-import { AwaitingOwners, type OwnFrame } from './awaiting-owners.js';
+} from '../../runtime/base/index.ts';
+import { atEndOfTick } from '../../runtime/io/index.ts';
+import { AwaitingOwners, type OwnFrame } from './awaiting-owners.ts';
 
 const tick = Promise.resolve();
 const ignore = (): void => undefined;

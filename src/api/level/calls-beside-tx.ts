@@ -19,13 +19,13 @@ import {
   overlaps,
   spanOf,
   type Transactions,
-} from '../../protocols/transaction/index.js';
-import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { shown } from './call-options.js';
-import { type CallbackScope, inheritedScope, ownScope, withoutScope } from './callback-scopes.js';
-import { quotedKey } from './key-text.js';
-import { whenStored } from './stored-reads.js';
+} from '../../protocols/transaction/index.ts';
+import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { shown } from './call-options.ts';
+import { type CallbackScope, inheritedScope, ownScope, withoutScope } from './callback-scopes.ts';
+import { quotedKey } from './key-text.ts';
+import { whenStored } from './stored-reads.ts';
 
 type WrittenKeys = readonly { readonly key: Uint8Array }[] | KeyRange;
 

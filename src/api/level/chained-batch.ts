@@ -1,16 +1,16 @@
 /** A chained batch whose `write` gives its options to the operations, as `db.batch` does. */
 
-import { invalid } from '../../runtime/base/index.js';
-import type { Lifetime } from '../../store/writes/index.js';
-import { isSameEncoding } from './built-in-encodings.js';
-import { withoutIndex } from './call-options.js';
-import { callOptions, type DelOption } from './call-table.js';
-import { coded, levelError, notOpen } from './coded-errors.js';
-import type { WriteConditions } from './conditional-writes.js';
-import { LevelPass, type RawOperation } from './level-pass.js';
-import type { AnyLevel } from './levels.js';
-import { ownOptions } from './own-arguments.js';
-import { checkWrite, StoredOperations, withDefaults } from './stored-operations.js';
+import { invalid } from '../../runtime/base/index.ts';
+import type { Lifetime } from '../../store/writes/index.ts';
+import { isSameEncoding } from './built-in-encodings.ts';
+import { withoutIndex } from './call-options.ts';
+import { callOptions, type DelOption } from './call-table.ts';
+import { coded, levelError, notOpen } from './coded-errors.ts';
+import type { WriteConditions } from './conditional-writes.ts';
+import { LevelPass, type RawOperation } from './level-pass.ts';
+import type { AnyLevel } from './levels.ts';
+import { ownOptions } from './own-arguments.ts';
+import { checkWrite, StoredOperations, withDefaults } from './stored-operations.ts';
 
 declare module 'abstract-level' {
   interface AbstractChainedBatchWriteOptions extends Lifetime, WriteConditions {}

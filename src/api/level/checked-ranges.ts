@@ -1,9 +1,9 @@
 /** Makes scans and clears wait for the check of their bounds' types: see bound-types.ts. */
-import { isThemisError, type KeyRange } from '../../runtime/base/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { WaitingCursor } from '../../store/scans/index.js';
-import type { BoundCheck } from './bound-types.js';
+import { isThemisError, type KeyRange } from '../../runtime/base/index.ts';
+import type { StoreCursor } from '../../storage/state/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { WaitingCursor } from '../../store/scans/index.ts';
+import type { BoundCheck } from './bound-types.ts';
 
 type Keys = Parameters<BoundCheck>[0];
 

@@ -1,24 +1,24 @@
 /** Validates all writes: those of every method, of transactions, and of gRPC. */
 
-import { checkFence, type Fence, ownFence } from '../../protocols/leases/index.js';
+import { checkFence, type Fence, ownFence } from '../../protocols/leases/index.ts';
 import {
   nameOf,
   type OnVersion,
   type TransactionOperation,
   type VersionRead,
-} from '../../protocols/transaction/index.js';
-import { copiedPart, ThemisError } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { checkUserKey } from '../../storage/state/index.js';
-import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.js';
+} from '../../protocols/transaction/index.ts';
+import { copiedPart, ThemisError } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { checkUserKey } from '../../storage/state/index.ts';
+import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.ts';
 import {
   type CheckedConditions,
   expectedVersion,
   type VersionOptions,
   versionReceiver,
-} from './conditional-writes.js';
-import { quotedKey } from './key-text.js';
-import { checkSignal, type SignalOptions } from './signals.js';
+} from './conditional-writes.ts';
+import { quotedKey } from './key-text.ts';
+import { checkSignal, type SignalOptions } from './signals.ts';
 
 /** An operation with an encoded key and value, and the options of its caller. */
 export type EncodedOperation = CheckedConditions &

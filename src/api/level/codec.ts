@@ -8,18 +8,18 @@ import {
   ScratchBytes,
   ThemisError,
   utf8Bytes,
-} from '../../runtime/base/index.js';
-import type { PartForm } from '../../storage/state/index.js';
+} from '../../runtime/base/index.ts';
+import type { PartForm } from '../../storage/state/index.ts';
 import {
   type BuiltInEncoding,
   builtInOf,
   checkKeepsType,
   type LevelEncodings,
-} from './built-in-encodings.js';
-import { coded } from './coded-errors.js';
-import { quotedKey } from './key-text.js';
-import { type AnyLevel, bytesOf, joinedBytes, noBytes, present } from './levels.js';
-import { encodeTuple } from './tuple-keys.js';
+} from './built-in-encodings.ts';
+import { coded } from './coded-errors.ts';
+import { quotedKey } from './key-text.ts';
+import { type AnyLevel, bytesOf, joinedBytes, noBytes, present } from './levels.ts';
+import { encodeTuple } from './tuple-keys.ts';
 
 /** A key or value as the store returns it: as bytes, or as a string in the form of its encoding. */
 export type EncodedPart = Uint8Array | string;

@@ -1,5 +1,5 @@
 /** Completes the errors of calls on their way to the caller: with a code, and with its stack. */
-import { codeOf } from '../../runtime/base/index.js';
+import { codeOf } from '../../runtime/base/index.ts';
 
 /** Gives a code to the TypeErrors of abstract-level and of encodings; they keep their class. */
 export function coded(error: unknown): unknown {

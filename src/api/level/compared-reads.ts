@@ -2,11 +2,11 @@
  * The inherited reads of a callback: see calls-beside-tx.ts. The store answers them without delay.
  * The attempt repeats each one, which adds it to its checks, and runs again if the answers differ.
  */
-import { harmless, isBytes, type KeyRange } from '../../runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import type { CallbackScope } from './callback-scopes.js';
-import { whenStored } from './stored-reads.js';
+import { harmless, isBytes, type KeyRange } from '../../runtime/base/index.ts';
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import type { CallbackScope } from './callback-scopes.ts';
+import { whenStored } from './stored-reads.ts';
 
 type Found = Uint8Array | boolean | undefined;
 type Row = readonly [key: Buffer, value: Found];

@@ -3,15 +3,15 @@
  * while a lease is held. A batch is written only if all of its conditions hold.
  */
 
-import { brokenFence, checkHolders, type Fence } from '../../protocols/leases/index.js';
+import { brokenFence, checkHolders, type Fence } from '../../protocols/leases/index.ts';
 import type {
   Attempt,
   OnVersion,
   TransactionOperation,
   VersionRead,
-} from '../../protocols/transaction/index.js';
-import { assert, invalid, must, ThemisError } from '../../runtime/base/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+} from '../../protocols/transaction/index.ts';
+import { assert, invalid, must, ThemisError } from '../../runtime/base/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   type BeforeSend,
   type CommandOutcome,
@@ -19,10 +19,10 @@ import {
   type Step,
   type StoreCommand,
   type WriteHooks,
-} from '../../store/writes/index.js';
-import { isOptions, shown } from './call-options.js';
-import { quotedKey } from './key-text.js';
-import { noSignal, unlessNoSignal } from './signals.js';
+} from '../../store/writes/index.ts';
+import { isOptions, shown } from './call-options.ts';
+import { quotedKey } from './key-text.ts';
+import { noSignal, unlessNoSignal } from './signals.ts';
 
 export interface WriteConditions {
   /** Writes only if the key has the value of this version. `undefined` is refused. */

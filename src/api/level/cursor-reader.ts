@@ -3,23 +3,23 @@
  * the call where the cursor allows that, and are decoded when they are taken from it.
  */
 
-import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { kinds } from '../../runtime/slo/index.js';
-import { valueOfKey } from '../../storage/blob/index.js';
+import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { kinds } from '../../runtime/slo/index.ts';
+import { valueOfKey } from '../../storage/blob/index.ts';
 import {
   BlobReference,
   bytesOfEntry,
   type EntryForm,
   type ImmediateReads,
-} from '../../storage/state/index.js';
-import { PinnedCursor } from '../../store/scans/index.js';
-import { decodeError, type EncodedPart } from './codec.js';
-import type { EntryTally } from './level-options.js';
-import { type AnyLevel, closeAfter, rootOf } from './levels.js';
-import type { Scan } from './scan.js';
-import { onAbort } from './signals.js';
-import type { StoreCalls } from './store-calls.js';
+} from '../../storage/state/index.ts';
+import { PinnedCursor } from '../../store/scans/index.ts';
+import { decodeError, type EncodedPart } from './codec.ts';
+import type { EntryTally } from './level-options.ts';
+import { type AnyLevel, closeAfter, rootOf } from './levels.ts';
+import type { Scan } from './scan.ts';
+import { onAbort } from './signals.ts';
+import type { StoreCalls } from './store-calls.ts';
 
 type CachedEntry = [key: EncodedPart, value: EncodedPart | BlobReference | undefined, number?];
 

@@ -1,7 +1,7 @@
 /** The disk space of a data folder, with the history for watches apart. */
 import { relative } from 'node:path';
-import { folderBytes } from '../../runtime/io/index.js';
-import type { StoreContents } from '../../store/contract/index.js';
+import { folderBytes } from '../../runtime/io/index.ts';
+import type { StoreContents } from '../../store/contract/index.ts';
 
 export type DiskUsage = Pick<StoreContents, 'diskBytes' | 'historyBytes'>;
 

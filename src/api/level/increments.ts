@@ -7,10 +7,10 @@
  * Invariants: no other call on the key lies between the members of a group. The bounds of its
  * addition keep every partial sum a safe integer.
  */
-import { nameOf } from '../../protocols/transaction/index.js';
-import { assert, Deferred, invalid, must, ThemisError } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import { nameOf } from '../../protocols/transaction/index.ts';
+import { assert, Deferred, invalid, must, ThemisError } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
 import {
   type AddStep,
   type CommandOutcome,
@@ -19,10 +19,10 @@ import {
   type IncrementRefusal,
   type JoinWrite,
   type Lifetime,
-} from '../../store/writes/index.js';
-import { shown } from './call-options.js';
-import { quotedKey } from './key-text.js';
-import { abortable, type BeforeSend, noSignal, type SignalOptions } from './signals.js';
+} from '../../store/writes/index.ts';
+import { shown } from './call-options.ts';
+import { quotedKey } from './key-text.ts';
+import { abortable, type BeforeSend, noSignal, type SignalOptions } from './signals.ts';
 
 /** The caller has checked the key, the amount and the lifetime, and leaves the key unchanged. */
 export interface IncrementCall extends Lifetime, SignalOptions {

@@ -4,14 +4,14 @@
  */
 
 import { createRequire } from 'node:module';
-import { harmless } from '../../runtime/base/index.js';
-import type { LevelEncodings } from './built-in-encodings.js';
-import { codecOf } from './codec.js';
-import { levelError, notOpen, rejected, throwWithCaller, wrongType } from './coded-errors.js';
-import { CursorReader, iteratorAborted, noPause } from './cursor-reader.js';
-import { type AnyLevel, closeAfter, optionsOf } from './levels.js';
-import type { Scan } from './scan.js';
-import { storeCallsOf } from './store-calls.js';
+import { harmless } from '../../runtime/base/index.ts';
+import type { LevelEncodings } from './built-in-encodings.ts';
+import { codecOf } from './codec.ts';
+import { levelError, notOpen, rejected, throwWithCaller, wrongType } from './coded-errors.ts';
+import { CursorReader, iteratorAborted, noPause } from './cursor-reader.ts';
+import { type AnyLevel, closeAfter, optionsOf } from './levels.ts';
+import type { Scan } from './scan.ts';
+import { storeCallsOf } from './store-calls.ts';
 
 /** Key of a function that an iterator calls with each error of a read, and without at its end. */
 export const onOutcome = Symbol('onOutcome');

@@ -4,8 +4,8 @@
  * a tuple if it is no printable text, and encoding its tuple gives the same bytes.
  */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf, fromTagged, toTagged } from '../../runtime/base/index.js';
-import { decodeTuple, encodeTuple } from './tuple-keys.js';
+import { bufferOf, fromTagged, toTagged } from '../../runtime/base/index.ts';
+import { decodeTuple, encodeTuple } from './tuple-keys.ts';
 
 /** Characters of a key that a message shows. */
 const shownCharacters = 200;

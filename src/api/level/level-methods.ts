@@ -9,21 +9,21 @@
  * 5. has its answer decoded, or its events emitted.
  */
 
-import { ownKey } from '../../storage/state/index.js';
-import { noOptions, withoutIndex } from './call-options.js';
-import { callOptions, writeOptions } from './call-table.js';
-import { ChainedBatch } from './chained-batch.js';
-import { codecOf, type LevelCodec } from './codec.js';
-import { notOpen, rejected, throwWithCaller, wrongType } from './coded-errors.js';
-import { versionReceiver } from './conditional-writes.js';
-import { ScanIterator } from './iterator.js';
-import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
-import type { RawOperation } from './level-pass.js';
-import { type AnyLevel, defaultTtl, isHooked, levelIn, rootOf } from './levels.js';
-import { checkSoleOptions, clearedRange, storedRange } from './ranges.js';
-import { type ScanName, scanOf } from './scan.js';
-import { storeCallsOf } from './store-calls.js';
-import { checkWrite, StoredOperations } from './stored-operations.js';
+import { ownKey } from '../../storage/state/index.ts';
+import { noOptions, withoutIndex } from './call-options.ts';
+import { callOptions, writeOptions } from './call-table.ts';
+import { ChainedBatch } from './chained-batch.ts';
+import { codecOf, type LevelCodec } from './codec.ts';
+import { notOpen, rejected, throwWithCaller, wrongType } from './coded-errors.ts';
+import { versionReceiver } from './conditional-writes.ts';
+import { ScanIterator } from './iterator.ts';
+import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.ts';
+import type { RawOperation } from './level-pass.ts';
+import { type AnyLevel, defaultTtl, isHooked, levelIn, rootOf } from './levels.ts';
+import { checkSoleOptions, clearedRange, storedRange } from './ranges.ts';
+import { type ScanName, scanOf } from './scan.ts';
+import { storeCallsOf } from './store-calls.ts';
+import { checkWrite, StoredOperations } from './stored-operations.ts';
 
 type Given = object | undefined;
 type Call<Subject, Options> = (

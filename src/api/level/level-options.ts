@@ -1,15 +1,15 @@
 /** The options of reads, after the check of their names. */
 import type { AbstractSnapshot } from 'abstract-level';
-import type { Attempt } from '../../protocols/transaction/index.js';
-import { invalid } from '../../runtime/base/index.js';
-import type { ByteRange } from '../../storage/blob/index.js';
-import type { Lifetime, SourceOptions } from '../../store/writes/index.js';
-import type { BoundCheckOption } from './bound-types.js';
-import type { LevelEncodings } from './built-in-encodings.js';
-import type { AnyLevel, KeyOptions } from './levels.js';
-import type { GivenRange } from './ranges.js';
-import type { SignalOptions } from './signals.js';
-import type { ThemisSnapshot } from './snapshot.js';
+import type { Attempt } from '../../protocols/transaction/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
+import type { ByteRange } from '../../storage/blob/index.ts';
+import type { Lifetime, SourceOptions } from '../../store/writes/index.ts';
+import type { BoundCheckOption } from './bound-types.ts';
+import type { LevelEncodings } from './built-in-encodings.ts';
+import type { AnyLevel, KeyOptions } from './levels.ts';
+import type { GivenRange } from './ranges.ts';
+import type { SignalOptions } from './signals.ts';
+import type { ThemisSnapshot } from './snapshot.ts';
 
 /** An option of `getMany`: the caller does not need the values of one point in time. */
 export const readsApart = Symbol('readsApart');

@@ -3,11 +3,11 @@
  * encodes the operations, notes them for its event `write`, and adds its prefix.
  */
 import type { Transcoder } from 'abstract-level';
-import { invalid, ThemisError } from '../../runtime/base/index.js';
-import type { Lifetime } from '../../store/writes/index.js';
-import { checkKeepsType, type LevelEncodings } from './built-in-encodings.js';
-import { wrongType } from './coded-errors.js';
-import type { CheckedConditions } from './conditional-writes.js';
+import { invalid, ThemisError } from '../../runtime/base/index.ts';
+import type { Lifetime } from '../../store/writes/index.ts';
+import { checkKeepsType, type LevelEncodings } from './built-in-encodings.ts';
+import { wrongType } from './coded-errors.ts';
+import type { CheckedConditions } from './conditional-writes.ts';
 import {
   type AnyLevel,
   bytesOf,
@@ -16,8 +16,8 @@ import {
   parentOf,
   prefixed,
   present,
-} from './levels.js';
-import type { SignalOptions } from './signals.js';
+} from './levels.ts';
+import type { SignalOptions } from './signals.ts';
 
 /** Marks an operation that was decided by the stored value of its key. No hook may move it. */
 export const isOfItsKey = Symbol('isOfItsKey');

@@ -7,8 +7,8 @@ import {
   type AbstractOpenOptions,
   type Transcoder,
 } from 'abstract-level';
-import { bufferOf, copyBytes, invalid, isBytes, ThemisError } from '../../runtime/base/index.js';
-import type { SignalOptions } from './signals.js';
+import { bufferOf, copyBytes, invalid, isBytes, ThemisError } from '../../runtime/base/index.ts';
+import type { SignalOptions } from './signals.ts';
 
 export type AnyLevel = AbstractLevel<Uint8Array, unknown, unknown>;
 

@@ -1,6 +1,6 @@
 /** Finds the option that a misspelled name, or the name of another library, stands for. */
 
-import { nearestWord } from '../../runtime/config/index.js';
+import { nearestWord } from '../../runtime/config/index.ts';
 
 /** The options of Themis, with their names in Redis, Prisma, Deno KV, lmdb-js and others. */
 const synonyms: ReadonlyMap<string, readonly string[]> = new Map(

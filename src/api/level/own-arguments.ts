@@ -1,9 +1,9 @@
 /** Copies of the arguments that a call reads after it has returned: its caller may reuse them. */
 
-import { ownFence } from '../../protocols/leases/index.js';
-import { isBytes } from '../../runtime/base/index.js';
-import { isOptions, noOptions } from './call-options.js';
-import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.js';
+import { ownFence } from '../../protocols/leases/index.ts';
+import { isBytes } from '../../runtime/base/index.ts';
+import { isOptions, noOptions } from './call-options.ts';
+import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.ts';
 
 interface KeptOptions {
   readonly keyEncoding?: unknown;

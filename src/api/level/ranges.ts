@@ -1,16 +1,16 @@
 /** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
-import { invalid, type KeyRange } from '../../runtime/base/index.js';
-import { ownRange } from '../../storage/state/index.js';
-import { type BoundCheckOption, boundCheckFor } from './bound-types.js';
+import { invalid, type KeyRange } from '../../runtime/base/index.ts';
+import { ownRange } from '../../storage/state/index.ts';
+import { type BoundCheckOption, boundCheckFor } from './bound-types.ts';
 import {
   asEncoded,
   type BuiltInEncoding,
   differsFromItsString,
   type EncodedSpan,
-} from './built-in-encodings.js';
-import { isOptions } from './call-options.js';
-import { codecOf, type LevelCodec } from './codec.js';
-import type { AnyLevel } from './levels.js';
+} from './built-in-encodings.ts';
+import { isOptions } from './call-options.ts';
+import { codecOf, type LevelCodec } from './codec.ts';
+import type { AnyLevel } from './levels.ts';
 
 /** A key, or the first elements of a tuple. */
 export type Beginning<K> = K extends readonly unknown[] ? Readonly<Partial<K>> : K;

@@ -1,9 +1,9 @@
 /** The part of a database that reports on it: health, objectives, metrics and spans. */
 
-import type { ThemisEvent } from '../../runtime/base/index.js';
-import { limits, type ThemisOptions } from '../../runtime/config/index.js';
-import { checkEventQuery, type EventQuery } from '../../runtime/events/index.js';
-import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.js';
+import type { ThemisEvent } from '../../runtime/base/index.ts';
+import { limits, type ThemisOptions } from '../../runtime/config/index.ts';
+import { checkEventQuery, type EventQuery } from '../../runtime/events/index.ts';
+import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.ts';
 import {
   type CapacityReport,
   capacityOf,
@@ -16,24 +16,24 @@ import {
   type UsageHistory,
   type UsageOptions,
   usageOf,
-} from '../../runtime/slo/index.js';
-import type { Health, PublicStore, StoreStatus } from '../../store/contract/index.js';
-import { register } from '../../store/core/index.js';
-import type { OptionsCheck } from './call-options.js';
-import { callOptions } from './call-table.js';
-import { throwCoded } from './coded-errors.js';
-import { type DiskUsage, diskUsage } from './disk-usage.js';
-import type { levelManifest } from './level-manifest.js';
-import { optionsOf } from './levels.js';
-import { abortable, checkSignal, type SignalOptions } from './signals.js';
+} from '../../runtime/slo/index.ts';
+import type { Health, PublicStore, StoreStatus } from '../../store/contract/index.ts';
+import { register } from '../../store/core/index.ts';
+import type { OptionsCheck } from './call-options.ts';
+import { callOptions } from './call-table.ts';
+import { throwCoded } from './coded-errors.ts';
+import { type DiskUsage, diskUsage } from './disk-usage.ts';
+import type { levelManifest } from './level-manifest.ts';
+import { optionsOf } from './levels.ts';
+import { abortable, checkSignal, type SignalOptions } from './signals.ts';
 import {
   diskUsageOf,
   type OpenFlags,
   openedStore,
   StoreLevel,
   type StoreLevelDeps,
-} from './store-level.js';
-import { traceCalls } from './traced-calls.js';
+} from './store-level.ts';
+import { traceCalls } from './traced-calls.ts';
 
 export const callStore = Symbol('callStore');
 

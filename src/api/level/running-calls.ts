@@ -3,10 +3,10 @@
  * calls that wait for the postopen hook of a sublevel.
  */
 
-import { closingError, Waiters } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { keepProcessAlive, type Timers } from '../../runtime/io/index.js';
-import { throwWithCaller } from './coded-errors.js';
+import { closingError, Waiters } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { keepProcessAlive, type Timers } from '../../runtime/io/index.ts';
+import { throwWithCaller } from './coded-errors.ts';
 
 /** Invariant: while a close is waiting, no new transaction begins, and later closes join it. */
 export class RunningCalls {

@@ -1,19 +1,19 @@
 /** The arguments of an iterator, checked and encoded at its call. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { ownRange, userTargets } from '../../storage/state/index.js';
-import type { BoundCheck } from './bound-types.js';
-import { codecOf, type LevelCodec } from './codec.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import { ownRange, userTargets } from '../../storage/state/index.ts';
+import type { BoundCheck } from './bound-types.ts';
+import { codecOf, type LevelCodec } from './codec.ts';
 import {
   type EntryTally,
   entryTally,
   type IteratorOptions,
   type ReadOptions,
-} from './level-options.js';
-import type { AnyLevel } from './levels.js';
-import { levelRange, storedBounds } from './ranges.js';
-import { checkIteratorSignal } from './signals.js';
-import { checkedSnapshot } from './snapshot.js';
+} from './level-options.ts';
+import type { AnyLevel } from './levels.ts';
+import { levelRange, storedBounds } from './ranges.ts';
+import { checkIteratorSignal } from './signals.ts';
+import { checkedSnapshot } from './snapshot.ts';
 
 /** The method that makes an iterator. Its items are entries, keys or values. */
 export type ScanName = 'iterator' | 'keys' | 'values';

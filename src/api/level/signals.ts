@@ -1,9 +1,9 @@
 /** The option `signal`: it ends the wait for any call, and stops a write that was not sent yet. */
 import { Readable } from 'node:stream';
-import { isRefused } from '../../protocols/transaction/index.js';
-import { harmless, invalid, ThemisError } from '../../runtime/base/index.js';
-import { excuse } from '../../runtime/slo/index.js';
-import type { BeforeSend } from '../../store/writes/index.js';
+import { isRefused } from '../../protocols/transaction/index.ts';
+import { harmless, invalid, ThemisError } from '../../runtime/base/index.ts';
+import { excuse } from '../../runtime/slo/index.ts';
+import type { BeforeSend } from '../../store/writes/index.ts';
 
 export interface SignalOptions {
   /**

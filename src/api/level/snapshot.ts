@@ -1,10 +1,10 @@
 /** An explicit snapshot: reads at the version that was committed when it was taken. */
 import { AbstractSnapshot } from 'abstract-level';
-import { invalid } from '../../runtime/base/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import type { SnapshotPin } from '../../store/scans/index.js';
-import { type CallbackScope, inheritedScope } from './callback-scopes.js';
-import { callerScope } from './calls-beside-tx.js';
+import { invalid } from '../../runtime/base/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import type { SnapshotPin } from '../../store/scans/index.ts';
+import { type CallbackScope, inheritedScope } from './callback-scopes.ts';
+import { callerScope } from './calls-beside-tx.ts';
 
 /** abstract-level's types leave out the constructor's options. */
 const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;

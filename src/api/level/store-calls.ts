@@ -3,26 +3,26 @@
  * signal and snapshot, and join it to the transaction whose callback makes it (calls-beside-tx.ts).
  */
 
-import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { type CallTimer, kinds } from '../../runtime/slo/index.js';
-import { checkUserKey, ownKey, type StoreCursor } from '../../storage/state/index.js';
-import type { EncodedValue, PublicStore, RemoteClock } from '../../store/contract/index.js';
-import { expiryOf, stoppedClock, type WriteHooks } from '../../store/writes/index.js';
-import { inheritedScope } from './callback-scopes.js';
-import { callerScope, checkWriteBeside } from './calls-beside-tx.js';
-import { checkBounds, clearAfter, cursorAfter } from './checked-ranges.js';
-import { checkedWrite, type EncodedOperation } from './checked-write.js';
-import { comparedCursor, comparedRead } from './compared-reads.js';
-import { writeInOrder } from './conditional-writes.js';
-import { type ClearOptions, type ReadOptions, readsApart } from './level-options.js';
-import { rootOf } from './levels.js';
-import type { Scan } from './scan.js';
-import { abortable, type BeforeSend, checkSignal, type SignalOptions } from './signals.js';
-import { checkedSnapshot, openVersion, whileOpen } from './snapshot.js';
-import { type AttemptReads, storedReads } from './stored-reads.js';
-import type { WriteEventOrder } from './write-events.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { type CallTimer, kinds } from '../../runtime/slo/index.ts';
+import { checkUserKey, ownKey, type StoreCursor } from '../../storage/state/index.ts';
+import type { EncodedValue, PublicStore, RemoteClock } from '../../store/contract/index.ts';
+import { expiryOf, stoppedClock, type WriteHooks } from '../../store/writes/index.ts';
+import { inheritedScope } from './callback-scopes.ts';
+import { callerScope, checkWriteBeside } from './calls-beside-tx.ts';
+import { checkBounds, clearAfter, cursorAfter } from './checked-ranges.ts';
+import { checkedWrite, type EncodedOperation } from './checked-write.ts';
+import { comparedCursor, comparedRead } from './compared-reads.ts';
+import { writeInOrder } from './conditional-writes.ts';
+import { type ClearOptions, type ReadOptions, readsApart } from './level-options.ts';
+import { rootOf } from './levels.ts';
+import type { Scan } from './scan.ts';
+import { abortable, type BeforeSend, checkSignal, type SignalOptions } from './signals.ts';
+import { checkedSnapshot, openVersion, whileOpen } from './snapshot.ts';
+import { type AttemptReads, storedReads } from './stored-reads.ts';
+import type { WriteEventOrder } from './write-events.ts';
 
 export const storeCalls = Symbol('storeCalls');
 export const writeEvents = Symbol('writeEvents');

@@ -3,15 +3,15 @@
  * They pass the levels that have a hook or listener, from the called level upwards (level-pass.ts).
  * Above the last such level they are encoded in one step.
  */
-import { checkKeepsType } from './built-in-encodings.js';
-import { noOptions, type OptionsCheck } from './call-options.js';
-import { type OperationOption, operationOptions, optionPairs } from './call-table.js';
-import type { EncodedOperation } from './checked-write.js';
-import { codecOf } from './codec.js';
-import { coded, throwWithCaller } from './coded-errors.js';
-import { checkType, LevelPass, type RawOperation, ttlIn, type WriteMethod } from './level-pass.js';
-import { type AnyLevel, isHooked, levelIn, optionsOf, parentOf } from './levels.js';
-import { storeCallsOf, writeOrderOf } from './store-calls.js';
+import { checkKeepsType } from './built-in-encodings.ts';
+import { noOptions, type OptionsCheck } from './call-options.ts';
+import { type OperationOption, operationOptions, optionPairs } from './call-table.ts';
+import type { EncodedOperation } from './checked-write.ts';
+import { codecOf } from './codec.ts';
+import { coded, throwWithCaller } from './coded-errors.ts';
+import { checkType, LevelPass, type RawOperation, ttlIn, type WriteMethod } from './level-pass.ts';
+import { type AnyLevel, isHooked, levelIn, optionsOf, parentOf } from './levels.ts';
+import { storeCallsOf, writeOrderOf } from './store-calls.ts';
 
 /** Checks the options of a write, and those in the operations of a batch. */
 export function checkWrite(

@@ -3,11 +3,11 @@
  * run's writes. Other requests may share their results, as in a cache, so a read outlasts its run:
  * after a conflict or the end of the attempt, the store answers.
  */
-import type { Attempt } from '../../protocols/transaction/index.js';
-import { isThemisError, type KeyRange } from '../../runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import type { CallbackScope } from './callback-scopes.js';
+import type { Attempt } from '../../protocols/transaction/index.ts';
+import { isThemisError, type KeyRange } from '../../runtime/base/index.ts';
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import type { CallbackScope } from './callback-scopes.ts';
 
 export type AttemptReads = Pick<Attempt, 'get' | 'getMany' | 'iterate'>;
 

@@ -5,9 +5,9 @@
  */
 import { createRequire } from 'node:module';
 import type * as OpenTelemetry from '@opentelemetry/api';
-import { codeOf } from '../../runtime/base/index.js';
-import { packageVersion } from '../../runtime/io/index.js';
-import { onOutcome, type ScanIterator } from './iterator.js';
+import { codeOf } from '../../runtime/base/index.ts';
+import { packageVersion } from '../../runtime/io/index.ts';
+import { onOutcome, type ScanIterator } from './iterator.ts';
 
 const reads = ['get', 'getMany', 'has', 'hasMany'];
 const scans = ['iterator', 'keys', 'values'];

@@ -12,8 +12,8 @@ import {
   isBytes,
   utf8Bytes,
   viewOf,
-} from '../../runtime/base/index.js';
-import { shown } from './call-options.js';
+} from '../../runtime/base/index.ts';
+import { shown } from './call-options.ts';
 
 /** A key of the encoding `tuple`. Bytes sort before strings, then numbers, then booleans. */
 export type Tuple = readonly (Uint8Array | string | number | boolean)[];

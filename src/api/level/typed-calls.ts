@@ -9,8 +9,8 @@ import type {
   AbstractKeyIterator,
   AbstractValueIterator,
 } from 'abstract-level';
-import type { Sublevel } from './levels.js';
-import type { KeyBounds } from './ranges.js';
+import type { Sublevel } from './levels.ts';
+import type { KeyBounds } from './ranges.ts';
 
 /** The options of a scan of tuple keys, whose bounds may be the first elements of a key. */
 export type TupleScanOptions<K, V> = K extends readonly unknown[]

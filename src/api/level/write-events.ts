@@ -5,7 +5,7 @@
  * that point after different numbers of microtasks. So the writes with events that end in one tick
  * resolve in call order, each after the events of the one before.
  */
-import { atEndOfTick } from '../../runtime/io/index.js';
+import { atEndOfTick } from '../../runtime/io/index.ts';
 
 interface EndedWrite {
   readonly call: number;

@@ -1,11 +1,11 @@
 /** A node that is listed in etcd while it serves, for clients that discover nodes there. */
-import type { RunningNode } from '../../cluster/member/index.js';
+import type { RunningNode } from '../../cluster/member/index.ts';
 import {
   type EtcdAddress,
   EtcdAnnouncement,
   type EtcdDeps,
-} from '../../network/discovery/index.js';
-import type { Runtime } from '../../runtime/io/index.js';
+} from '../../network/discovery/index.ts';
+import type { Runtime } from '../../runtime/io/index.ts';
 
 export interface AnnounceDeps extends EtcdDeps, Pick<Runtime, 'keepAlive'> {}
 

@@ -1,13 +1,13 @@
 /** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
 
-import type { NodeHandlers, NodeLinks } from '../../cluster/member/index.js';
-import type { CallFailure } from '../../network/frames/index.js';
+import type { NodeHandlers, NodeLinks } from '../../cluster/member/index.ts';
+import type { CallFailure } from '../../network/frames/index.ts';
 import {
   ClientShares,
   type LoopTiming,
   type ResourceBounds,
   within,
-} from '../../network/resilience/index.js';
+} from '../../network/resilience/index.ts';
 import {
   auditing,
   callMetrics,
@@ -30,7 +30,7 @@ import {
   startOf,
   startText,
   transactionService,
-} from '../../network/rpc/index.js';
+} from '../../network/rpc/index.ts';
 import {
   type AuditEntry,
   AuditLog,
@@ -38,25 +38,25 @@ import {
   type CertificateIdentity,
   defineCertificateGauges,
   urisOf,
-} from '../../network/security/index.js';
-import type { NodeAddresses, NodeStart } from '../../protocols/metadata/index.js';
-import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { EventRecorder } from '../../runtime/events/index.js';
+} from '../../network/security/index.ts';
+import type { NodeAddresses, NodeStart } from '../../protocols/metadata/index.ts';
+import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { EventRecorder } from '../../runtime/events/index.ts';
 import type {
   BackgroundFiles,
   ConnectionBounds,
   FramePort,
   Network,
   ServeBytes,
-} from '../../runtime/io/index.js';
-import { isGivenUp, type KindNumber, kinds } from '../../runtime/slo/index.js';
-import { type Counter, MetricsArena } from '../../runtime/telemetry/index.js';
-import { arenaText } from '../../store/core/index.js';
-import { leaseHandlers } from './lease-handlers.js';
-import type { NodeAdminDeps } from './node-admin.js';
-import { dataHandlers } from './sharding-handlers.js';
-import { transactionHandlers } from './transaction-handlers.js';
+} from '../../runtime/io/index.ts';
+import { isGivenUp, type KindNumber, kinds } from '../../runtime/slo/index.ts';
+import { type Counter, MetricsArena } from '../../runtime/telemetry/index.ts';
+import { arenaText } from '../../store/core/index.ts';
+import { leaseHandlers } from './lease-handlers.ts';
+import type { NodeAdminDeps } from './node-admin.ts';
+import { dataHandlers } from './sharding-handlers.ts';
+import { transactionHandlers } from './transaction-handlers.ts';
 
 export interface GrpcLinksOptions extends LoopTiming {
   /** Where administrative calls are logged. */

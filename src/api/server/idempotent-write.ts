@@ -7,18 +7,18 @@
  *   value  SHA-256 of the request
  */
 import { createHash } from 'node:crypto';
-import type { RequestedWrite } from '../../network/rpc/index.js';
-import type { Fence } from '../../protocols/leases/index.js';
-import { slotOf } from '../../protocols/metadata/index.js';
-import type { VersionRead } from '../../protocols/transaction/index.js';
-import { bufferOf, isThemisError, malformed } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { portableKernel } from '../../runtime/kernel/index.js';
-import { requestKeysStart } from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { writeUnder } from '../level/index.js';
-import { writesOf } from './requested-writes.js';
+import type { RequestedWrite } from '../../network/rpc/index.ts';
+import type { Fence } from '../../protocols/leases/index.ts';
+import { slotOf } from '../../protocols/metadata/index.ts';
+import type { VersionRead } from '../../protocols/transaction/index.ts';
+import { bufferOf, isThemisError, malformed } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { portableKernel } from '../../runtime/kernel/index.ts';
+import { requestKeysStart } from '../../storage/state/index.ts';
+import type { PublicStore } from '../../store/contract/index.ts';
+import { writeUnder } from '../level/index.ts';
+import { writesOf } from './requested-writes.ts';
 
 export interface IdempotentRequest {
   readonly idempotencyKey: string;

@@ -5,5 +5,5 @@
  * May import: earlier groups, level, database.
  */
 
-export { nodePages } from './node-pages.js';
-export { adminApis, startNode } from './start-node.js';
+export { nodePages } from './node-pages.ts';
+export { adminApis, startNode } from './start-node.ts';

@@ -1,7 +1,7 @@
 /** LeaseService over the store of a cluster. */
 
-import type { NodeHandlers } from '../../cluster/member/index.js';
-import { type LeaseHandlers, type Peer, peerText } from '../../network/rpc/index.js';
+import type { NodeHandlers } from '../../cluster/member/index.ts';
+import { type LeaseHandlers, type Peer, peerText } from '../../network/rpc/index.ts';
 import {
   acquire,
   checkFence,
@@ -9,13 +9,13 @@ import {
   type Fence,
   fenced,
   uniqueId,
-} from '../../protocols/leases/index.js';
-import { malformed } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock, Timers } from '../../runtime/io/index.js';
-import { listLeases } from '../database/index.js';
-import { commitRequested } from './requested-commits.js';
-import { writeRequested } from './transaction-handlers.js';
+} from '../../protocols/leases/index.ts';
+import { malformed } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock, Timers } from '../../runtime/io/index.ts';
+import { listLeases } from '../database/index.ts';
+import { commitRequested } from './requested-commits.ts';
+import { writeRequested } from './transaction-handlers.ts';
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function leaseHandlers(

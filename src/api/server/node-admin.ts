@@ -1,15 +1,15 @@
 /** Connects the admin API to a node: its store, its certificates and its audit log. */
 import type { Socket } from 'node:net';
 import { createServer, TLSSocket } from 'node:tls';
-import type { NodeHandlers, NodeProcess } from '../../cluster/member/index.js';
-import { certifiedPeer, followCertificates, rolesFor, serverTls } from '../../network/rpc/index.js';
-import type { AuditEntry, CertificateFolder } from '../../network/security/index.js';
-import { hostPortOf, isLoopback, ThemisError } from '../../runtime/base/index.js';
-import type { EventRecorder } from '../../runtime/events/index.js';
-import type { HttpApi, Timers, Timing } from '../../runtime/io/index.js';
-import { listSagas } from '../database/index.js';
-import { AdminApi, type AdminCaller } from './admin-api/admin-api.js';
-import type { AdminNode } from './admin-api/admin-node.js';
+import type { NodeHandlers, NodeProcess } from '../../cluster/member/index.ts';
+import { certifiedPeer, followCertificates, rolesFor, serverTls } from '../../network/rpc/index.ts';
+import type { AuditEntry, CertificateFolder } from '../../network/security/index.ts';
+import { hostPortOf, isLoopback, ThemisError } from '../../runtime/base/index.ts';
+import type { EventRecorder } from '../../runtime/events/index.ts';
+import type { HttpApi, Timers, Timing } from '../../runtime/io/index.ts';
+import { listSagas } from '../database/index.ts';
+import { AdminApi, type AdminCaller } from './admin-api/admin-api.ts';
+import type { AdminNode } from './admin-api/admin-node.ts';
 
 export interface NodeAdminDeps extends Timing {
   readonly node: NodeProcess;

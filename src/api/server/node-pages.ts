@@ -9,11 +9,11 @@
  *   /slo, /api/slo      the objectives as JSON
  */
 
-import { type NodeCheck, type RunningNode, readinessOf } from '../../cluster/member/index.js';
-import { escapedLine, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { nearestWord } from '../../runtime/config/index.js';
-import type { HttpPages, HttpReply } from '../../runtime/io/index.js';
-import { type SloOptions, type SloReport, sloPage } from '../../runtime/slo/index.js';
+import { type NodeCheck, type RunningNode, readinessOf } from '../../cluster/member/index.ts';
+import { escapedLine, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { nearestWord } from '../../runtime/config/index.ts';
+import type { HttpPages, HttpReply } from '../../runtime/io/index.ts';
+import { type SloOptions, type SloReport, sloPage } from '../../runtime/slo/index.ts';
 
 type Observed = Pick<RunningNode, 'checks' | 'health' | 'status' | 'metrics' | 'slo'>;
 

@@ -1,15 +1,15 @@
 /** Builds the fence agent, which powers silent nodes off, from a node's options. */
 import { basename, resolve } from 'node:path';
-import { FenceAgent, type NodeOptions, type PowerPolicy } from '../../cluster/member/index.js';
-import { invalid } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { FenceAgent, type NodeOptions, type PowerPolicy } from '../../cluster/member/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type BackgroundFiles,
   findProgram,
   isWindows,
   programAt,
   type Timers,
-} from '../../runtime/io/index.js';
+} from '../../runtime/io/index.ts';
 
 /** Null without an agent. Throws THEMIS_CONFIG_INVALID now, not when a node has failed. */
 export async function powerPolicyOf(

@@ -1,23 +1,23 @@
 /** The commits and increments of gRPC clients. They have the rules of `db.commit`, by its plan. */
 import { createHash } from 'node:crypto';
-import type { RequestedOperation, ShardingHandlers } from '../../network/rpc/index.js';
-import { checkHolders, type Fence } from '../../protocols/leases/index.js';
-import type { Attempt, TransactionOperation } from '../../protocols/transaction/index.js';
-import { bufferOf, malformed, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import type { DataStore, PublicStore } from '../../store/contract/index.js';
+import type { RequestedOperation, ShardingHandlers } from '../../network/rpc/index.ts';
+import { checkHolders, type Fence } from '../../protocols/leases/index.ts';
+import type { Attempt, TransactionOperation } from '../../protocols/transaction/index.ts';
+import { bufferOf, malformed, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import type { DataStore, PublicStore } from '../../store/contract/index.ts';
 import {
   type CommandOutcome,
   checkKey,
   checkTtl,
   decideCommands,
   runOwnTransaction,
-} from '../../store/writes/index.js';
-import { type CommitKeyPart, CommitPlan, checkBounds } from '../database/index.js';
-import { checkAmount, Increments } from '../level/index.js';
-import { checkIdempotencyKey, recordKeyOf, reusedKey } from './idempotent-write.js';
-import { checkCount, checkedKey, checkWrite } from './requested-writes.js';
+} from '../../store/writes/index.ts';
+import { type CommitKeyPart, CommitPlan, checkBounds } from '../database/index.ts';
+import { checkAmount, Increments } from '../level/index.ts';
+import { checkIdempotencyKey, recordKeyOf, reusedKey } from './idempotent-write.ts';
+import { checkCount, checkedKey, checkWrite } from './requested-writes.ts';
 
 export interface RequestedCommit {
   readonly operations: readonly RequestedOperation[];

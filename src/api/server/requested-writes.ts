@@ -1,12 +1,12 @@
 /** Converts the keys and writes of gRPC clients to the store's types. */
 
-import type { RequestedWrite } from '../../network/rpc/index.js';
-import { checkClientTargets } from '../../network/session/index.js';
-import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { malformed } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { checkUserKey } from '../../storage/state/index.js';
-import { checkedWrite, type EncodedOperation } from '../level/index.js';
+import type { RequestedWrite } from '../../network/rpc/index.ts';
+import { checkClientTargets } from '../../network/session/index.ts';
+import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import { malformed } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { checkUserKey } from '../../storage/state/index.ts';
+import { checkedWrite, type EncodedOperation } from '../level/index.ts';
 
 /** Throws THEMIS_MESSAGE_INVALID, and as `checkedWrite` does. */
 export function writesOf(

@@ -1,19 +1,19 @@
 /** ShardingService over the store of a cluster; any node answers any call. */
 
-import type { NodeData } from '../../cluster/member/index.js';
-import { peerText, type RequestedWrite, type ShardingHandlers } from '../../network/rpc/index.js';
-import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock, Timers } from '../../runtime/io/index.js';
-import { lengthOf, valueOfKey } from '../../storage/blob/index.js';
-import { ownRange } from '../../storage/state/index.js';
-import { PinnedCursor } from '../../store/scans/index.js';
-import type { WatchSince } from '../../store/watch/index.js';
-import { writeOnce } from './idempotent-write.js';
-import { commitRequested, incrementHandler } from './requested-commits.js';
-import { checkedKey, writesOf } from './requested-writes.js';
-import { watchAnswers } from './watch-answers.js';
-import { WatchedLeaders } from './watched-leaders.js';
+import type { NodeData } from '../../cluster/member/index.ts';
+import { peerText, type RequestedWrite, type ShardingHandlers } from '../../network/rpc/index.ts';
+import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock, Timers } from '../../runtime/io/index.ts';
+import { lengthOf, valueOfKey } from '../../storage/blob/index.ts';
+import { ownRange } from '../../storage/state/index.ts';
+import { PinnedCursor } from '../../store/scans/index.ts';
+import type { WatchSince } from '../../store/watch/index.ts';
+import { writeOnce } from './idempotent-write.ts';
+import { commitRequested, incrementHandler } from './requested-commits.ts';
+import { checkedKey, writesOf } from './requested-writes.ts';
+import { watchAnswers } from './watch-answers.ts';
+import { WatchedLeaders } from './watched-leaders.ts';
 
 export type DataHandlers = Omit<ShardingHandlers, 'session' | 'status'>;
 

@@ -1,7 +1,7 @@
 /** The public way to make this process a node. */
-import type { NodeOptions, RunningNode } from '../../cluster/member/index.js';
-import { type HttpApi, requireSyncs, workingFolder } from '../../runtime/io/index.js';
-import { absolute, warmNodeThreads, wholePaths } from '../../store/core/index.js';
+import type { NodeOptions, RunningNode } from '../../cluster/member/index.ts';
+import { type HttpApi, requireSyncs, workingFolder } from '../../runtime/io/index.ts';
+import { absolute, warmNodeThreads, wholePaths } from '../../store/core/index.ts';
 
 /** By running node: creates its admin API for an HTTP server on `httpHost`. Not public. */
 export const adminApis = new WeakMap<RunningNode, (httpHost: string) => HttpApi>();
@@ -19,7 +19,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   if (typeof own?.directory === 'string') warmNodeThreads(own.directory);
   requireSyncs();
   // Loaded lazily: embedded stores need no gRPC.
-  const { startWithSockets } = await import('./start-with-sockets.js');
+  const { startWithSockets } = await import('./start-with-sockets.ts');
   const { running, adminApi } = await startWithSockets(own, folder);
   adminApis.set(running, adminApi);
   return running;

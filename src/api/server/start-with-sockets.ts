@@ -7,12 +7,12 @@ import {
   type RunningNode,
   startNodeOn,
   validateNodeOptions,
-} from '../../cluster/member/index.js';
-import { nodeMachine } from '../../cluster/replica/index.js';
-import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../../network/discovery/index.js';
-import { hostPortOf, inCallerContext } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { EventLog } from '../../runtime/events/index.js';
+} from '../../cluster/member/index.ts';
+import { nodeMachine } from '../../cluster/replica/index.ts';
+import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../../network/discovery/index.ts';
+import { hostPortOf, inCallerContext } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { EventLog } from '../../runtime/events/index.ts';
 import {
   alignedTimers,
   connectionBounds,
@@ -28,14 +28,14 @@ import {
   readingFrom,
   systemNames,
   systemRandom,
-} from '../../runtime/io/index.js';
-import { checkAddon } from '../../runtime/kernel/index.js';
-import { Archiver } from '../../store/backup/index.js';
-import { ArchiveNote, auditFileName, requireNotedArchive } from '../../store/core/index.js';
-import { announcedNode } from './announce-node.js';
-import { GrpcLinks } from './grpc-links.js';
-import { nodeAdmin } from './node-admin.js';
-import { powerPolicyOf } from './power-policy.js';
+} from '../../runtime/io/index.ts';
+import { checkAddon } from '../../runtime/kernel/index.ts';
+import { Archiver } from '../../store/backup/index.ts';
+import { ArchiveNote, auditFileName, requireNotedArchive } from '../../store/core/index.ts';
+import { announcedNode } from './announce-node.ts';
+import { GrpcLinks } from './grpc-links.ts';
+import { nodeAdmin } from './node-admin.ts';
+import { powerPolicyOf } from './power-policy.ts';
 
 /** `folder`: the base of relative paths in the option `announce`. */
 export async function startWithSockets(

@@ -1,15 +1,15 @@
 /** TransactionService over the store of a cluster. */
 
-import type { RoutedStore } from '../../cluster/router/index.js';
-import type { TransactionHandlers } from '../../network/rpc/index.js';
-import type { Fence } from '../../protocols/leases/index.js';
-import { type Attempt, defaultBudget, readingWork } from '../../protocols/transaction/index.js';
-import { malformed, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { writeUnder } from '../level/index.js';
-import { writeOnce } from './idempotent-write.js';
-import { checkCount, checkedKey, writesOf } from './requested-writes.js';
+import type { RoutedStore } from '../../cluster/router/index.ts';
+import type { TransactionHandlers } from '../../network/rpc/index.ts';
+import type { Fence } from '../../protocols/leases/index.ts';
+import { type Attempt, defaultBudget, readingWork } from '../../protocols/transaction/index.ts';
+import { malformed, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { writeUnder } from '../level/index.ts';
+import { writeOnce } from './idempotent-write.ts';
+import { checkCount, checkedKey, writesOf } from './requested-writes.ts';
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function transactionHandlers(store: () => RoutedStore, clock: Clock): TransactionHandlers {

@@ -1,10 +1,10 @@
 /** The messages of gRPC's `Watch`: commits, and progress marks while only other keys change. */
 
-import type { ShardingHandlers } from '../../network/rpc/index.js';
-import { bufferOf, Deferred, ThemisError, Waiters } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import type { CommitStream, RawCommit, WatchSince } from '../../store/watch/index.js';
+import type { ShardingHandlers } from '../../network/rpc/index.ts';
+import { bufferOf, Deferred, ThemisError, Waiters } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import type { CommitStream, RawCommit, WatchSince } from '../../store/watch/index.ts';
 
 export async function* watchAnswers(
   open: (since: WatchSince) => CommitStream,

@@ -2,10 +2,10 @@
  * Detects gRPC watches whose shards this node cannot reach; to the caller, such a watch looks like
  * an idle store. Each round pings the leader of every watched shard once.
  */
-import { assert, harmless, type KeyRange } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { WatchedLogs } from '../../store/watch/index.js';
+import { assert, harmless, type KeyRange } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { WatchedLogs } from '../../store/watch/index.ts';
 
 type FollowedLogs = Pick<WatchedLogs, 'shardsOf' | 'newestOf'>;
 

@@ -22,11 +22,11 @@
  * failover/ has the rules for fences, spares and power, and imports none of these.
  */
 
-export { openClusterOn } from './embedded/open-cluster.js';
-export { openScratchCluster } from './embedded/scratch-cluster.js';
-export { FenceAgent } from './failover/fence-agent.js';
-export type { PowerPolicy } from './failover/power-switch.js';
-export { LoopLoad } from './loop-load.js';
+export { openClusterOn } from './embedded/open-cluster.ts';
+export { openScratchCluster } from './embedded/scratch-cluster.ts';
+export { FenceAgent } from './failover/fence-agent.ts';
+export type { PowerPolicy } from './failover/power-switch.ts';
+export { LoopLoad } from './loop-load.ts';
 export type {
   NodeCheck,
   NodeFailure,
@@ -35,21 +35,21 @@ export type {
   NodeStatus,
   NodeStoreOptions,
   RunningNode,
-} from './node.js';
-export type { NodeData, NodeHandlers, NodeLinks } from './node-links.js';
-export { validateNodeOptions } from './node-options.js';
-export { readinessOf } from './observe/node-checks.js';
-export type { NodeProcess } from './start/node-process.js';
-export { startNodeOn } from './start/start-node-on.js';
+} from './node.ts';
+export type { NodeData, NodeHandlers, NodeLinks } from './node-links.ts';
+export { validateNodeOptions } from './node-options.ts';
+export { readinessOf } from './observe/node-checks.ts';
+export type { NodeProcess } from './start/node-process.ts';
+export { startNodeOn } from './start/start-node-on.ts';
 export {
   nodeFolder,
   readCluster,
-} from './stopped/cluster-folder.js';
-export { absenceOf } from './stopped/plan.js';
+} from './stopped/cluster-folder.ts';
+export { absenceOf } from './stopped/plan.ts';
 export {
   planRecovery,
   type RecoveryPlan,
   readSurvivors,
   recoverCluster,
-} from './stopped/recover-cluster.js';
-export { findCluster, surveyReplicas } from './stopped/survey.js';
+} from './stopped/recover-cluster.ts';
+export { findCluster, surveyReplicas } from './stopped/survey.ts';

@@ -5,7 +5,7 @@
  * One node that leads for all of them does less than that sum, so the same load cannot make it busy
  * again, and the leaders do not flap.
  */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 
 /** Invariant: `isBusy` changes only after every sample of a whole period has called for it. */
 export class LoopLoad {

@@ -1,15 +1,15 @@
 /** Links between the nodes of one process: direct calls, and queues in memory. */
 
-import { noGuard } from '../../network/session/index.js';
-import type { NodeStart } from '../../protocols/metadata/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { noGuard } from '../../network/session/index.ts';
+import type { NodeStart } from '../../protocols/metadata/index.ts';
+import { ThemisError } from '../../runtime/base/index.ts';
 import {
   type FramePort,
   memoryFramePorts,
   type Network,
   type Timers,
-} from '../../runtime/io/index.js';
-import type { NodeHandlers, NodeLinks } from './node-links.js';
+} from '../../runtime/io/index.ts';
+import type { NodeHandlers, NodeLinks } from './node-links.ts';
 
 /** Invariant: at most one node listens at an address. */
 export class MemoryLinks {

@@ -1,22 +1,22 @@
 /** The dependencies of a node: its links to other nodes, its machine and its clocks. */
 
-import type { ClientShares } from '../../network/resilience/index.js';
-import type { AuditEntry, CertificateIdentity } from '../../network/security/index.js';
-import type { ClientLeases, SessionGuard } from '../../network/session/index.js';
+import type { ClientShares } from '../../network/resilience/index.ts';
+import type { AuditEntry, CertificateIdentity } from '../../network/security/index.ts';
+import type { ClientLeases, SessionGuard } from '../../network/session/index.ts';
 import type {
   MetadataCalls,
   MetadataHandlers,
   NodeAddresses,
   NodeStart,
-} from '../../protocols/metadata/index.js';
-import type { EventLog } from '../../runtime/events/index.js';
-import type { FramePort, Network, Runtime } from '../../runtime/io/index.js';
-import type { KindNumber } from '../../runtime/slo/index.js';
-import type { Archiver } from '../../store/backup/index.js';
-import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../replica/index.js';
-import type { RoutedStore } from '../router/index.js';
-import type { PowerPolicy } from './failover/power-switch.js';
-import type { LoopLoad } from './loop-load.js';
+} from '../../protocols/metadata/index.ts';
+import type { EventLog } from '../../runtime/events/index.ts';
+import type { FramePort, Network, Runtime } from '../../runtime/io/index.ts';
+import type { KindNumber } from '../../runtime/slo/index.ts';
+import type { Archiver } from '../../store/backup/index.ts';
+import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../replica/index.ts';
+import type { RoutedStore } from '../router/index.ts';
+import type { PowerPolicy } from './failover/power-switch.ts';
+import type { LoopLoad } from './loop-load.ts';
 
 /** The whole cluster's store, as one node serves it to gRPC clients. */
 export interface NodeData extends RoutedStore {

@@ -1,21 +1,21 @@
 /** Options of a node, checked once. */
 
-import { etcdAddressOf } from '../../network/discovery/index.js';
-import { isReplicaCount } from '../../protocols/metadata/index.js';
+import { etcdAddressOf } from '../../network/discovery/index.ts';
+import { isReplicaCount } from '../../protocols/metadata/index.ts';
 import {
   hostPortOf,
   invalid,
   isLoopback,
   isWildcard,
   shownAddress,
-} from '../../runtime/base/index.js';
+} from '../../runtime/base/index.ts';
 import {
   limits,
   nodeOptionNames,
   refuseInlineCommit,
   validateOptions,
-} from '../../runtime/config/index.js';
-import type { FailoverOptions, NodeOptions } from './node.js';
+} from '../../runtime/config/index.ts';
+import type { FailoverOptions, NodeOptions } from './node.ts';
 
 /** Throws THEMIS_CONFIG_INVALID, which names the option and what it must be. */
 export function validateNodeOptions(options: NodeOptions): NodeOptions {

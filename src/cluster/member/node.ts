@@ -1,12 +1,12 @@
 /** The process of a node as its owner sees it: the command line, an embedder, tests. */
 
-import type { CallFailure } from '../../network/frames/index.js';
-import type { NodeRecord, ShardRecord } from '../../protocols/metadata/index.js';
-import type { ThemisEvent } from '../../runtime/base/index.js';
-import type { ThemisOptions } from '../../runtime/config/index.js';
-import type { SloOptions, SloReport } from '../../runtime/slo/index.js';
-import type { Health } from '../../store/contract/index.js';
-import type { ReplicaSummary } from '../replica/index.js';
+import type { CallFailure } from '../../network/frames/index.ts';
+import type { NodeRecord, ShardRecord } from '../../protocols/metadata/index.ts';
+import type { ThemisEvent } from '../../runtime/base/index.ts';
+import type { ThemisOptions } from '../../runtime/config/index.ts';
+import type { SloOptions, SloReport } from '../../runtime/slo/index.ts';
+import type { Health } from '../../store/contract/index.ts';
+import type { ReplicaSummary } from '../replica/index.ts';
 
 /** Engine options that a node accepts; the cluster decides the others. */
 export type NodeStoreOptions = Pick<

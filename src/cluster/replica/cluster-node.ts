@@ -10,7 +10,7 @@ import {
   logStart,
   type MemberName,
   type RecoveredGroup,
-} from '../../protocols/consensus/index.js';
+} from '../../protocols/consensus/index.ts';
 import {
   foundingMembers,
   generationOf,
@@ -19,8 +19,8 @@ import {
   type NodeMembership,
   packetIdOf,
   type SlotMap,
-} from '../../protocols/metadata/index.js';
-import type { TransactionPeer } from '../../protocols/transaction/index.js';
+} from '../../protocols/metadata/index.ts';
+import type { TransactionPeer } from '../../protocols/transaction/index.ts';
 import {
   assert,
   inParallel,
@@ -28,20 +28,20 @@ import {
   must,
   ThemisError,
   type Undo,
-} from '../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
-import { outcomeOf } from '../../runtime/pool/index.js';
-import type { ShardRepair } from '../../storage/blob/index.js';
-import { isShortCommand } from '../../storage/state/index.js';
-import { giveUpSegments, type Log, spaceLevels } from '../../storage/wal/index.js';
+} from '../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.ts';
+import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.ts';
+import { outcomeOf } from '../../runtime/pool/index.ts';
+import type { ShardRepair } from '../../storage/blob/index.ts';
+import { isShortCommand } from '../../storage/state/index.ts';
+import { giveUpSegments, type Log, spaceLevels } from '../../storage/wal/index.ts';
 import {
   type AuditProgress,
   type CopyReport,
   type FragmentNode,
   type ShardService,
   sumOfAudits,
-} from '../../store/contract/index.js';
+} from '../../store/contract/index.ts';
 import {
   type Backend,
   type ComputeTarget,
@@ -52,24 +52,24 @@ import {
   logRepair,
   stateDirectory,
   type WatchHistory,
-} from '../../store/core/index.js';
-import type { WriteThrottle } from '../../store/writes/index.js';
-import { DiskRoom, type PeerDisks } from './driver/disk-room.js';
-import { fitnessBoundsFor } from './driver/fitness.js';
-import { NodeDriver } from './driver/node-driver.js';
-import type { ShardHost } from './host/shard-host.js';
-import { markDiverged } from './last-copy.js';
-import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
-import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
-import { shardFolder } from './node-folder.js';
-import { NodeRest } from './node-rest.js';
-import type { NodeTelemetry } from './node-telemetry.js';
-import { ReplicationMeter } from './replication-meter.js';
-import { portsOf } from './sealed-file.js';
-import { ReplicaService } from './service/replica-service.js';
-import type { ForcedGroup } from './unsafe-recover.js';
-import type { LargeValues } from './values/cluster-values.js';
-import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
+} from '../../store/core/index.ts';
+import type { WriteThrottle } from '../../store/writes/index.ts';
+import { DiskRoom, type PeerDisks } from './driver/disk-room.ts';
+import { fitnessBoundsFor } from './driver/fitness.ts';
+import { NodeDriver } from './driver/node-driver.ts';
+import type { ShardHost } from './host/shard-host.ts';
+import { markDiverged } from './last-copy.ts';
+import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.ts';
+import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.ts';
+import { shardFolder } from './node-folder.ts';
+import { NodeRest } from './node-rest.ts';
+import type { NodeTelemetry } from './node-telemetry.ts';
+import { ReplicationMeter } from './replication-meter.ts';
+import { portsOf } from './sealed-file.ts';
+import { ReplicaService } from './service/replica-service.ts';
+import type { ForcedGroup } from './unsafe-recover.ts';
+import type { LargeValues } from './values/cluster-values.ts';
+import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.ts';
 
 /** How many heartbeats the freeing of space waits for a state that failed to reopen. */
 const reopenLooksMax = 50;

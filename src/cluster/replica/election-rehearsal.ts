@@ -10,9 +10,9 @@ import {
   type MemberName,
   PaxosGroup,
   type RecoveredGroup,
-} from '../../protocols/consensus/index.js';
-import type { Random } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+} from '../../protocols/consensus/index.ts';
+import type { Random } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 
 export interface Candidate {
   readonly self: MemberName;

@@ -8,12 +8,12 @@
  * wrote when they closed (log-ends.ts).
  */
 
-import { type MemberName, type RecoveredGroup, votersOf } from '../../protocols/consensus/index.js';
-import { must } from '../../runtime/base/index.js';
-import type { Backend } from '../../store/core/index.js';
-import type { ClusterNode } from './cluster-node.js';
-import { canElect } from './election-rehearsal.js';
-import { endsAfter, type LogEnd, unknownEnd } from './log-ends.js';
+import { type MemberName, type RecoveredGroup, votersOf } from '../../protocols/consensus/index.ts';
+import { must } from '../../runtime/base/index.ts';
+import type { Backend } from '../../store/core/index.ts';
+import type { ClusterNode } from './cluster-node.ts';
+import { canElect } from './election-rehearsal.ts';
+import { endsAfter, type LogEnd, unknownEnd } from './log-ends.ts';
 import {
   bestLog,
   endOf,
@@ -25,7 +25,7 @@ import {
   newestMembership,
   type RepairedLog,
   repairedLog,
-} from './unsafe-recover.js';
+} from './unsafe-recover.ts';
 
 export interface OpenedLogs {
   readonly backend: Pick<Backend, 'kernel' | 'random'>;

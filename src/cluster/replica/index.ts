@@ -11,8 +11,8 @@
  *
  * Invariants: a node sends no promise or acknowledgement before its log has synced it.
  */
-export { ClusterNode } from './cluster-node.js';
-export { type LossCause, lossTexts } from './driver/leader-losses.js';
+export { ClusterNode } from './cluster-node.ts';
+export { type LossCause, lossTexts } from './driver/leader-losses.ts';
 export {
   canContinue,
   compareLogs,
@@ -22,31 +22,31 @@ export {
   type GroupLogs,
   hasReplica,
   type OpenedLogs,
-} from './group-logs.js';
-export { isDamage, stoppedError } from './host/open-errors.js';
-export { eraseReplica, unreadyReplica } from './host/replica-erasure.js';
-export { ShardHost } from './host/shard-host.js';
-export { divergedName, hasDiverged, refuseDiverged } from './last-copy.js';
-export { readLogEnds } from './log-ends.js';
+} from './group-logs.ts';
+export { isDamage, stoppedError } from './host/open-errors.ts';
+export { eraseReplica, unreadyReplica } from './host/replica-erasure.ts';
+export { ShardHost } from './host/shard-host.ts';
+export { divergedName, hasDiverged, refuseDiverged } from './last-copy.ts';
+export { readLogEnds } from './log-ends.ts';
 export {
   checkRemains,
   isAway,
   lastBootOf,
   requireMovable,
   setAside,
-} from './lost-nodes.js';
+} from './lost-nodes.ts';
 export {
   NodeEngine,
   type NodeEngineDeps,
   type ReplicaSummary,
-} from './node-engine.js';
-export { NodeFolder, readNodeFile, shardFolder } from './node-folder.js';
-export { type NodeMachine, nodeMachine } from './node-machine.js';
-export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
-export { observeNodes } from './observe-nodes.js';
-export { portsOf, readBlock, writeBlock } from './sealed-file.js';
-export { OpenReplica } from './shard/open-replica.js';
-export { isSameMember } from './unsafe-recover.js';
-export { tooWideFor } from './values/cluster-code.js';
-export { eraseFragments } from './values/fragment-erasure.js';
-export { hasDevices } from './values/local-fragments.js';
+} from './node-engine.ts';
+export { NodeFolder, readNodeFile, shardFolder } from './node-folder.ts';
+export { type NodeMachine, nodeMachine } from './node-machine.ts';
+export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.ts';
+export { observeNodes } from './observe-nodes.ts';
+export { portsOf, readBlock, writeBlock } from './sealed-file.ts';
+export { OpenReplica } from './shard/open-replica.ts';
+export { isSameMember } from './unsafe-recover.ts';
+export { tooWideFor } from './values/cluster-code.ts';
+export { eraseFragments } from './values/fragment-erasure.ts';
+export { hasDevices } from './values/local-fragments.ts';

@@ -3,8 +3,8 @@
  * file `diverged` in its folder refuses every later start: a supervisor would restart it until
  * the leader has truncated its log and sends a snapshot, which replaces those writes unnoticed.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, unlessRefused, writeSmallFile } from '../../runtime/io/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { type FileSystem, unlessRefused, writeSmallFile } from '../../runtime/io/index.ts';
 
 export const divergedName = 'diverged';
 

@@ -16,13 +16,13 @@
  * may accept entries after these ends.
  */
 
-import type { EntryName } from '../../protocols/consensus/index.js';
-import { isOlderStart, type NodeStart } from '../../protocols/metadata/index.js';
-import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { BlockFormat } from '../../runtime/kernel/index.js';
-import type { FolderFiles } from '../../storage/tables/index.js';
-import { readBlock, writeBlock } from './sealed-file.js';
+import type { EntryName } from '../../protocols/consensus/index.ts';
+import { isOlderStart, type NodeStart } from '../../protocols/metadata/index.ts';
+import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { BlockFormat } from '../../runtime/kernel/index.ts';
+import type { FolderFiles } from '../../storage/tables/index.ts';
+import { readBlock, writeBlock } from './sealed-file.ts';
 
 export type LogEnd = Pick<EntryName, 'ballot' | 'index'>;
 

@@ -1,7 +1,7 @@
 /** Limits of a group's log: its entries in memory, the size of a command, and its segments. */
-import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
-import type { LogReport } from '../../store/core/index.js';
-import type { SegmentLimits } from './driver/pinned-segments.js';
+import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.ts';
+import type { LogReport } from '../../store/core/index.ts';
+import type { SegmentLimits } from './driver/pinned-segments.ts';
 
 /** Bytes of entries that a group keeps, so that a member two snapshots behind can catch up. */
 export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {

@@ -1,10 +1,10 @@
 /** Unusable node folders: finds the reason, and moves their files aside. */
 
-import { bufferOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged, systemFailure, withFile } from '../../runtime/io/index.js';
-import type { FolderFiles } from '../../storage/tables/index.js';
-import { readSuperblock, superblockPath } from '../../storage/wal/index.js';
+import { bufferOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileSystem, readDamaged, systemFailure, withFile } from '../../runtime/io/index.ts';
+import type { FolderFiles } from '../../storage/tables/index.ts';
+import { readSuperblock, superblockPath } from '../../storage/wal/index.ts';
 import {
   identityIn,
   identityName,
@@ -12,7 +12,7 @@ import {
   isNameOfData,
   isNameOfNewFolder,
   lostName,
-} from '../../store/core/index.js';
+} from '../../store/core/index.ts';
 
 /**
  * The number of the last start in a node's superblock: 0 for none, a message if it is damaged.

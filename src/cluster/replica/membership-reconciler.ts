@@ -9,7 +9,7 @@ import {
   type Membership,
   type MembershipChange,
   memberOf,
-} from '../../protocols/consensus/index.js';
+} from '../../protocols/consensus/index.ts';
 import {
   assert,
   breakAt,
@@ -17,9 +17,9 @@ import {
   isThemisError,
   probe,
   Waiters,
-} from '../../runtime/base/index.js';
-import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
-import type { NodeDriver } from './driver/node-driver.js';
+} from '../../runtime/base/index.ts';
+import { type TimerHandle, type Timers, within } from '../../runtime/io/index.ts';
+import type { NodeDriver } from './driver/node-driver.ts';
 
 /** Delay before an unfinished change is retried. */
 const changeRetryMs = 100;

@@ -3,7 +3,7 @@
  * the network only.
  */
 
-import type { MemberName } from '../../protocols/consensus/index.js';
+import type { MemberName } from '../../protocols/consensus/index.ts';
 import {
   ClusterDirectory,
   type GroupMembers,
@@ -11,36 +11,36 @@ import {
   shardTitle,
   storeIdOf,
   type ValueRisk,
-} from '../../protocols/metadata/index.js';
-import type { BackgroundScheduler } from '../../runtime/background/index.js';
-import { assert, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { limits, type ThemisOptions } from '../../runtime/config/index.js';
-import type { EventLog } from '../../runtime/events/index.js';
-import { type DiskTrouble, systemFailure } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { SloMonitor } from '../../runtime/slo/index.js';
-import type { ShardHealthReport } from '../../storage/blob/index.js';
-import { BlobReference, pagesOf, type StoredValue } from '../../storage/state/index.js';
-import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
-import type { Health } from '../../store/contract/index.js';
+} from '../../protocols/metadata/index.ts';
+import type { BackgroundScheduler } from '../../runtime/background/index.ts';
+import { assert, type KeyRange, ThemisError } from '../../runtime/base/index.ts';
+import { limits, type ThemisOptions } from '../../runtime/config/index.ts';
+import type { EventLog } from '../../runtime/events/index.ts';
+import { type DiskTrouble, systemFailure } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { SloMonitor } from '../../runtime/slo/index.ts';
+import type { ShardHealthReport } from '../../storage/blob/index.ts';
+import { BlobReference, pagesOf, type StoredValue } from '../../storage/state/index.ts';
+import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.ts';
+import type { Health } from '../../store/contract/index.ts';
 import {
   damageText,
   type EngineMetrics,
   type Metrics,
   type Store,
-} from '../../store/core/index.js';
-import { createPins, type SnapshotPins } from '../../store/scans/index.js';
-import type { ClusterNode, ClusterNodeDeps } from './cluster-node.js';
-import type { LogState } from './driver/fitness.js';
-import type { NodeDriver } from './driver/node-driver.js';
-import { canContinue } from './group-logs.js';
-import type { ShardHost } from './host/shard-host.js';
-import { handOver, MembershipReconciler } from './membership-reconciler.js';
-import type { EngineMachine, NodeMachine } from './node-machine.js';
-import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
-import { observeNodes } from './observe-nodes.js';
-import { openClusterNode } from './open-cluster-node.js';
-import type { LargeValues } from './values/cluster-values.js';
+} from '../../store/core/index.ts';
+import { createPins, type SnapshotPins } from '../../store/scans/index.ts';
+import type { ClusterNode, ClusterNodeDeps } from './cluster-node.ts';
+import type { LogState } from './driver/fitness.ts';
+import type { NodeDriver } from './driver/node-driver.ts';
+import { canContinue } from './group-logs.ts';
+import type { ShardHost } from './host/shard-host.ts';
+import { handOver, MembershipReconciler } from './membership-reconciler.ts';
+import type { EngineMachine, NodeMachine } from './node-machine.ts';
+import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.ts';
+import { observeNodes } from './observe-nodes.ts';
+import { openClusterNode } from './open-cluster-node.ts';
+import type { LargeValues } from './values/cluster-values.ts';
 
 const pageEntries = 256;
 

@@ -21,24 +21,24 @@ import {
   featureLevel,
   type NodeMembership,
   SlotMap,
-} from '../../protocols/metadata/index.js';
+} from '../../protocols/metadata/index.ts';
 import {
   type FileRepairListener,
   isThemisError,
   messageOf,
   ThemisError,
   viewOf,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { coded, readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
-import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { type FolderFiles, removeUnusedTables } from '../../storage/tables/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { coded, readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.ts';
+import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { type FolderFiles, removeUnusedTables } from '../../storage/tables/index.ts';
 import {
   prepareSnapshots,
   releaseReserve,
   spendReserve,
   superblockPath,
-} from '../../storage/wal/index.js';
+} from '../../storage/wal/index.ts';
 import {
   checkFolderAt,
   identityIn,
@@ -47,10 +47,10 @@ import {
   prepareFolder,
   rejoinAdvice,
   stateDirectory,
-} from '../../store/core/index.js';
-import { lastBootOf, requireMovable, setAside } from './lost-nodes.js';
-import type { NodeMachine } from './node-machine.js';
-import { portsOf } from './sealed-file.js';
+} from '../../store/core/index.ts';
+import { lastBootOf, requireMovable, setAside } from './lost-nodes.ts';
+import type { NodeMachine } from './node-machine.ts';
+import { portsOf } from './sealed-file.ts';
 
 const magic = 'THEMISND';
 const versions = { first: 1, previous: 3, raised: 4 };

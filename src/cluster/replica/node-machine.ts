@@ -3,7 +3,7 @@ import {
   planMemory,
   type ThemisOptions,
   type ValidatedOptions,
-} from '../../runtime/config/index.js';
+} from '../../runtime/config/index.ts';
 import {
   type BackgroundFiles,
   type FileSystem,
@@ -13,14 +13,14 @@ import {
   nodeHostMeter,
   type Runtime,
   systemRandom,
-} from '../../runtime/io/index.js';
-import { type LoadedKernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
+} from '../../runtime/io/index.ts';
+import { type LoadedKernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.ts';
 import {
   type ClusterBackends,
   createClusterBackends,
   databaseOptions,
   lockForWriting,
-} from '../../store/core/index.js';
+} from '../../store/core/index.ts';
 
 export interface NodeMachine extends Pick<Runtime, 'clock' | 'random'> {
   readonly fileSystem: FileSystem;

@@ -9,9 +9,9 @@
  * A leader keeps more for a member that is catching up (lagging-members.ts). A member that needs
  * older entries gets a copy. Without the addon a copy is expensive, so all the history stays.
  */
-import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import { type TimerHandle, within } from '../../runtime/io/index.js';
-import type { Log } from '../../storage/wal/index.js';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.ts';
+import { type TimerHandle, within } from '../../runtime/io/index.ts';
+import type { Log } from '../../storage/wal/index.ts';
 import {
   type Backend,
   IdleCleanup,
@@ -19,10 +19,10 @@ import {
   StateFlush,
   StoreRest,
   WatchHistory,
-} from '../../store/core/index.js';
-import type { NodeDriver } from './driver/node-driver.js';
-import type { ShardHost } from './host/shard-host.js';
-import type { OpenReplica } from './shard/open-replica.js';
+} from '../../store/core/index.ts';
+import type { NodeDriver } from './driver/node-driver.ts';
+import type { ShardHost } from './host/shard-host.ts';
+import type { OpenReplica } from './shard/open-replica.ts';
 
 export interface NodeRestDeps {
   readonly backend: Backend;

@@ -1,8 +1,8 @@
 /** The instruments of one node, or of all nodes of an embedded cluster. */
-import { type ConsensusMetrics, defineConsensusMetrics } from '../../protocols/consensus/index.js';
-import { CallMeter, type CallMeterDeps } from '../../runtime/slo/index.js';
-import { MetricsArena } from '../../runtime/telemetry/index.js';
-import { defineMetrics, type EngineMetrics } from '../../store/core/index.js';
+import { type ConsensusMetrics, defineConsensusMetrics } from '../../protocols/consensus/index.ts';
+import { CallMeter, type CallMeterDeps } from '../../runtime/slo/index.ts';
+import { MetricsArena } from '../../runtime/telemetry/index.ts';
+import { defineMetrics, type EngineMetrics } from '../../store/core/index.ts';
 
 export interface NodeTelemetry {
   /** The arena of `metrics`, which includes the counters of the log thread. */

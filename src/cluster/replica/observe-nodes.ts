@@ -1,17 +1,17 @@
 /** The metrics and the objectives of one node, or of all nodes of an embedded cluster. */
-import type { ValidatedOptions } from '../../runtime/config/index.js';
-import type { EventRecorder } from '../../runtime/events/index.js';
-import { type MonitoredStore, SloMonitor } from '../../runtime/slo/index.js';
-import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
-import { showRedundancy, sumOfReports } from '../../storage/blob/index.js';
-import type { ArchiveBinding, CopyReport, Health } from '../../store/contract/index.js';
-import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../store/core/index.js';
-import { durabilityOf } from '../../store/health/index.js';
-import type { SnapshotPins } from '../../store/scans/index.js';
-import type { ClusterNode } from './cluster-node.js';
-import { unplannedCauses } from './driver/leader-losses.js';
-import type { NodeTelemetry } from './node-telemetry.js';
-import { replicationFamilies } from './replication-meter.js';
+import type { ValidatedOptions } from '../../runtime/config/index.ts';
+import type { EventRecorder } from '../../runtime/events/index.ts';
+import { type MonitoredStore, SloMonitor } from '../../runtime/slo/index.ts';
+import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.ts';
+import { showRedundancy, sumOfReports } from '../../storage/blob/index.ts';
+import type { ArchiveBinding, CopyReport, Health } from '../../store/contract/index.ts';
+import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../store/core/index.ts';
+import { durabilityOf } from '../../store/health/index.ts';
+import type { SnapshotPins } from '../../store/scans/index.ts';
+import type { ClusterNode } from './cluster-node.ts';
+import { unplannedCauses } from './driver/leader-losses.ts';
+import type { NodeTelemetry } from './node-telemetry.ts';
+import { replicationFamilies } from './replication-meter.ts';
 
 export interface ObservedNodesDeps {
   /** The node's number; 0 for an embedded cluster. */

@@ -1,35 +1,35 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 
-import type { RecoveredGroup } from '../../protocols/consensus/index.js';
+import type { RecoveredGroup } from '../../protocols/consensus/index.ts';
 import {
   clusterLevel,
   featureLevel,
   type NodeMembership,
   type NodeStart,
   replicasWantedIn,
-} from '../../protocols/metadata/index.js';
-import { RateLimit } from '../../runtime/background/index.js';
+} from '../../protocols/metadata/index.ts';
+import { RateLimit } from '../../runtime/background/index.ts';
 import {
   copyRepair,
   inParallel,
   isThemisError,
   ThemisError,
   Undo,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { makeSyncedFolder } from '../../runtime/io/index.js';
-import { outcomeOf } from '../../runtime/pool/index.js';
-import { MetricsArena } from '../../runtime/telemetry/index.js';
-import { replacedBytesMax } from '../../storage/blob/index.js';
-import { floorOf, versionFloorKey } from '../../storage/state/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { makeSyncedFolder } from '../../runtime/io/index.ts';
+import { outcomeOf } from '../../runtime/pool/index.ts';
+import { MetricsArena } from '../../runtime/telemetry/index.ts';
+import { replacedBytesMax } from '../../storage/blob/index.ts';
+import { floorOf, versionFloorKey } from '../../storage/state/index.ts';
 import {
   type Identity,
   isShortOfSpace,
   segmentName,
   spendReserve,
   withWholeReserve,
-} from '../../storage/wal/index.js';
-import type { FragmentNode } from '../../store/contract/index.js';
+} from '../../storage/wal/index.ts';
+import type { FragmentNode } from '../../store/contract/index.ts';
 import {
   type Backend,
   type ComputeTarget,
@@ -42,31 +42,31 @@ import {
   reviveGroup,
   stateDirectory,
   stateRepairs,
-} from '../../store/core/index.js';
-import { unpackPage } from '../../store/watch/index.js';
-import { NodeMemory } from './apply/node-memory.js';
+} from '../../store/core/index.ts';
+import { unpackPage } from '../../store/watch/index.ts';
+import { NodeMemory } from './apply/node-memory.ts';
 import {
   lacksTable,
   type PreparedReplica,
   prepareOrSalvage,
   prepareReplicaState,
-} from './apply/replica-state.js';
-import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
-import type { LogOnDisk } from './driver/lagging-members.js';
-import { ShardHost, type ShardHostOptions } from './host/shard-host.js';
-import { readLogEnds } from './log-ends.js';
+} from './apply/replica-state.ts';
+import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.ts';
+import type { LogOnDisk } from './driver/lagging-members.ts';
+import { ShardHost, type ShardHostOptions } from './host/shard-host.ts';
+import { readLogEnds } from './log-ends.ts';
 import {
   blockBytesMaxOf,
   commandBytesMaxOf,
   groupSnapshotLogBytesMax,
   recoveredBytesMaxOf,
-} from './log-limits.js';
-import { shardFolder } from './node-folder.js';
-import { portsOf } from './sealed-file.js';
-import { LeaderRuns } from './shard/leader-runs.js';
-import { isSameMember } from './unsafe-recover.js';
-import { ClusterValues, type LargeValues } from './values/cluster-values.js';
-import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
+} from './log-limits.ts';
+import { shardFolder } from './node-folder.ts';
+import { portsOf } from './sealed-file.ts';
+import { LeaderRuns } from './shard/leader-runs.ts';
+import { isSameMember } from './unsafe-recover.ts';
+import { ClusterValues, type LargeValues } from './values/cluster-values.ts';
+import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.ts';
 
 /**
  * Opens the folder of a node, its states and its log. Throws errors for which `isDamage` is true,

@@ -7,8 +7,8 @@ import {
   type GroupObserver,
   type GroupReplica,
   type GroupRole,
-} from '../../protocols/consensus/index.js';
-import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
+} from '../../protocols/consensus/index.ts';
+import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.ts';
 
 /** Entries within this time share a mark, so a lag may be overstated by as much. */
 const markGapMs = 5;

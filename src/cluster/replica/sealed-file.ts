@@ -1,10 +1,10 @@
 /** Files of one sealed block, which are replaced atomically. */
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { readDamaged, replaceSmallFile, withFile } from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
-import type { FolderFiles } from '../../storage/tables/index.js';
-import type { Backend } from '../../store/core/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { readDamaged, replaceSmallFile, withFile } from '../../runtime/io/index.ts';
+import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.ts';
+import type { FolderFiles } from '../../storage/tables/index.ts';
+import type { Backend } from '../../store/core/index.ts';
 
 export function portsOf({ fileSystem, kernel }: Pick<Backend, 'fileSystem' | 'kernel'>) {
   return { fileSystem, kernel: kernel.kernel };

@@ -17,9 +17,9 @@ import {
   type MemberName,
   type Membership,
   type RecoveredGroup,
-} from '../../protocols/consensus/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { endsAfter, type LogEnd } from './log-ends.js';
+} from '../../protocols/consensus/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { endsAfter, type LogEnd } from './log-ends.ts';
 
 export interface ForcedGroup {
   readonly recovered: RecoveredGroup;

@@ -4,8 +4,8 @@
  * which the later steps would delete.
  */
 
-import { isThemisError, messageOf, must } from '../../runtime/base/index.js';
-import type { ErasureWaits } from '../../store/contract/index.js';
+import { isThemisError, messageOf, must } from '../../runtime/base/index.ts';
+import type { ErasureWaits } from '../../store/contract/index.ts';
 import {
   type BusyValues,
   type ErasureAnswer,
@@ -15,7 +15,7 @@ import {
   erasureSteps,
   type Obstacle,
   stopsErasure,
-} from '../../store/contract/index.js';
+} from '../../store/contract/index.ts';
 
 export interface ErasingNode {
   readonly number: number;

@@ -12,9 +12,9 @@
  * Invariants: it reaches nodes through ShardService only; a retried write takes effect once.
  */
 
-export { type ErasingNode, eraseNodes } from './erase-nodes.js';
-export { VersionProofs } from './reads/version-proofs.js';
-export { RoutedStore } from './routed-store.js';
-export { SessionWriter } from './routes/session-writer.js';
-export { peerName, ShardLeader } from './routes/shard-leader.js';
-export { DirectorySlots } from './slots/directory-slots.js';
+export { type ErasingNode, eraseNodes } from './erase-nodes.ts';
+export { VersionProofs } from './reads/version-proofs.ts';
+export { RoutedStore } from './routed-store.ts';
+export { SessionWriter } from './routes/session-writer.ts';
+export { peerName, ShardLeader } from './routes/shard-leader.ts';
+export { DirectorySlots } from './slots/directory-slots.ts';

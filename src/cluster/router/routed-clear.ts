@@ -9,15 +9,15 @@
  * finish without this router: see store/core/shard/unfinished-clears.ts.
  */
 
-import { defaultProtocol } from '../../protocols/transaction/index.js';
-import { isThemisError, type KeyRange, KiB, must, ThemisError } from '../../runtime/base/index.js';
-import { asInternal, pagesOf, type StoreCursor } from '../../storage/state/index.js';
-import type { ShardCut, ShardMarks, ShardService } from '../../store/contract/index.js';
-import { putClearRecord } from '../../store/writes/index.js';
-import type { ShardLeader } from './routes/shard-leader.js';
-import type { RoutedShards } from './routes/shard-route.js';
-import { coordinateAt } from './transactions/coordinated-commit.js';
-import type { NodeCommitDeps } from './transactions/one-round-commit.js';
+import { defaultProtocol } from '../../protocols/transaction/index.ts';
+import { isThemisError, type KeyRange, KiB, must, ThemisError } from '../../runtime/base/index.ts';
+import { asInternal, pagesOf, type StoreCursor } from '../../storage/state/index.ts';
+import type { ShardCut, ShardMarks, ShardService } from '../../store/contract/index.ts';
+import { putClearRecord } from '../../store/writes/index.ts';
+import type { ShardLeader } from './routes/shard-leader.ts';
+import type { RoutedShards } from './routes/shard-route.ts';
+import { coordinateAt } from './transactions/coordinated-commit.ts';
+import type { NodeCommitDeps } from './transactions/one-round-commit.ts';
 
 export interface ClearedShards extends RoutedShards {
   /** Scans at the snapshot of the clear, if it has one. */

@@ -8,16 +8,16 @@ import {
   type LeaseRequest,
   type LeaseStatus,
   recordKeyOf,
-} from '../../protocols/leases/index.js';
-import { shownVersion } from '../../protocols/metadata/index.js';
-import type { TransactionShard, Transactions } from '../../protocols/transaction/index.js';
-import { must } from '../../runtime/base/index.js';
-import type { Timing } from '../../runtime/io/index.js';
-import { versionFloorKey } from '../../storage/state/index.js';
-import { notLeader, type ShardService } from '../../store/contract/index.js';
-import type { RouterForm } from './cuts/cut-taker.js';
-import type { RoutedShards } from './routes/shard-route.js';
-import type { FollowedSlots } from './slots/followed-slots.js';
+} from '../../protocols/leases/index.ts';
+import { shownVersion } from '../../protocols/metadata/index.ts';
+import type { TransactionShard, Transactions } from '../../protocols/transaction/index.ts';
+import { must } from '../../runtime/base/index.ts';
+import type { Timing } from '../../runtime/io/index.ts';
+import { versionFloorKey } from '../../storage/state/index.ts';
+import { notLeader, type ShardService } from '../../store/contract/index.ts';
+import type { RouterForm } from './cuts/cut-taker.ts';
+import type { RoutedShards } from './routes/shard-route.ts';
+import type { FollowedSlots } from './slots/followed-slots.ts';
 
 interface RoutedLeasesDeps extends RoutedShards, Timing {
   readonly form: RouterForm;

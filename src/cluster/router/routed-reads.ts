@@ -1,20 +1,20 @@
 /** Reads keys of any shards at one point in time, unless the caller has asked for near replicas. */
 
-import type { Transactions } from '../../protocols/transaction/index.js';
-import { isThemisError, readInHalves } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { valueOfKey } from '../../storage/blob/index.js';
-import { BlobReference } from '../../storage/state/index.js';
-import type { Cut, KeyEntry, ShardService } from '../../store/contract/index.js';
-import type { RoutedCuts } from './cuts/routed-cuts.js';
-import { readByShard } from './cuts/shards-cut.js';
-import type { ReadDeadlines } from './reads/read-deadlines.js';
-import { readInParts } from './reads/read-in-parts.js';
-import type { WitnessedReads } from './reads/witnessed-reads.js';
-import type { ShardLeader } from './routes/shard-leader.js';
-import type { RoutedShards } from './routes/shard-route.js';
-import type { FollowedSlots } from './slots/followed-slots.js';
-import { readTogether } from './transactions/routed-transactions.js';
+import type { Transactions } from '../../protocols/transaction/index.ts';
+import { isThemisError, readInHalves } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { valueOfKey } from '../../storage/blob/index.ts';
+import { BlobReference } from '../../storage/state/index.ts';
+import type { Cut, KeyEntry, ShardService } from '../../store/contract/index.ts';
+import type { RoutedCuts } from './cuts/routed-cuts.ts';
+import { readByShard } from './cuts/shards-cut.ts';
+import type { ReadDeadlines } from './reads/read-deadlines.ts';
+import { readInParts } from './reads/read-in-parts.ts';
+import type { WitnessedReads } from './reads/witnessed-reads.ts';
+import type { ShardLeader } from './routes/shard-leader.ts';
+import type { RoutedShards } from './routes/shard-route.ts';
+import type { FollowedSlots } from './slots/followed-slots.ts';
+import { readTogether } from './transactions/routed-transactions.ts';
 
 type Values = (Buffer | undefined)[];
 

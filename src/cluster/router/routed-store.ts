@@ -4,28 +4,28 @@
  * and scans and snapshots read cuts.
  */
 
-import type { SlotMap } from '../../protocols/metadata/index.js';
-import { KeyShards, slotOf } from '../../protocols/metadata/index.js';
-import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.js';
+import type { SlotMap } from '../../protocols/metadata/index.ts';
+import { KeyShards, slotOf } from '../../protocols/metadata/index.ts';
+import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.ts';
 import type {
   TransactionPeer,
   TransactionRunner,
   Transactions,
   UnfinishedTransactions,
-} from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
+} from '../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../runtime/base/index.ts';
 import {
   harmless,
   isLeaderLost,
   isThemisError,
   must,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { CallMeter } from '../../runtime/slo/index.js';
-import { type ByteRange, namingKey } from '../../storage/blob/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { CallMeter } from '../../runtime/slo/index.ts';
+import { type ByteRange, namingKey } from '../../storage/blob/index.ts';
 import {
   BlobReference,
   type EntryVisitor,
@@ -33,7 +33,7 @@ import {
   type StateQuery,
   type StoreCursor,
   versionFloorKey,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 import type {
   BlobSource,
   DataStore,
@@ -47,10 +47,10 @@ import type {
   StoreRouter,
   StoreSpace,
   ValueStat,
-} from '../../store/contract/index.js';
-import { SnapshotPins } from '../../store/scans/index.js';
-import { noDevices, ValueWriter } from '../../store/values/index.js';
-import { type ChangeFeed, Watches } from '../../store/watch/index.js';
+} from '../../store/contract/index.ts';
+import { SnapshotPins } from '../../store/scans/index.ts';
+import { noDevices, ValueWriter } from '../../store/values/index.ts';
+import { type ChangeFeed, Watches } from '../../store/watch/index.ts';
 import {
   CommandRunner,
   type Commands,
@@ -65,33 +65,33 @@ import {
   type WriteHooks,
   type WriteLimits,
   type WriteOperation,
-} from '../../store/writes/index.js';
-import type { RouterForm } from './cuts/cut-taker.js';
-import { RoutedCuts } from './cuts/routed-cuts.js';
-import { readByShard } from './cuts/shards-cut.js';
-import { ReadDeadlines } from './reads/read-deadlines.js';
-import { RoutedJoins } from './reads/routed-joins.js';
-import { SilentShards } from './reads/silent-shards.js';
-import { WitnessedReads } from './reads/witnessed-reads.js';
-import { type ClearedShards, clearOverShards, commitClearRecords } from './routed-clear.js';
-import { RoutedLeases } from './routed-leases.js';
-import { type ReadNear, RoutedReads } from './routed-reads.js';
-import { unfinishedAt } from './routes/routed-commits.js';
-import type { ShardLeader } from './routes/shard-leader.js';
-import { type Route, type RouteDeps, type RoutedShards, routeOf } from './routes/shard-route.js';
-import { FollowedSlots, type SlotSource } from './slots/followed-slots.js';
-import { coordinate, ownReplica, timedCommit } from './transactions/coordinated-commit.js';
-import { MergedCommands } from './transactions/merged-commands.js';
-import { RecentCommits } from './transactions/recent-commits.js';
+} from '../../store/writes/index.ts';
+import type { RouterForm } from './cuts/cut-taker.ts';
+import { RoutedCuts } from './cuts/routed-cuts.ts';
+import { readByShard } from './cuts/shards-cut.ts';
+import { ReadDeadlines } from './reads/read-deadlines.ts';
+import { RoutedJoins } from './reads/routed-joins.ts';
+import { SilentShards } from './reads/silent-shards.ts';
+import { WitnessedReads } from './reads/witnessed-reads.ts';
+import { type ClearedShards, clearOverShards, commitClearRecords } from './routed-clear.ts';
+import { RoutedLeases } from './routed-leases.ts';
+import { type ReadNear, RoutedReads } from './routed-reads.ts';
+import { unfinishedAt } from './routes/routed-commits.ts';
+import type { ShardLeader } from './routes/shard-leader.ts';
+import { type Route, type RouteDeps, type RoutedShards, routeOf } from './routes/shard-route.ts';
+import { FollowedSlots, type SlotSource } from './slots/followed-slots.ts';
+import { coordinate, ownReplica, timedCommit } from './transactions/coordinated-commit.ts';
+import { MergedCommands } from './transactions/merged-commands.ts';
+import { RecentCommits } from './transactions/recent-commits.ts';
 import {
   embeddedLeaders,
   routedTransactions,
   writeBlind,
-} from './transactions/routed-transactions.js';
-import { WaitingBatches } from './transactions/waiting-batches.js';
-import { RoutedRepair } from './values/routed-repair.js';
-import { RoutedValues, unnamedAt, wholeOf } from './values/routed-values.js';
-import { RoutedChanges } from './watch/routed-changes.js';
+} from './transactions/routed-transactions.ts';
+import { WaitingBatches } from './transactions/waiting-batches.ts';
+import { RoutedRepair } from './values/routed-repair.ts';
+import { RoutedValues, unnamedAt, wholeOf } from './values/routed-values.ts';
+import { RoutedChanges } from './watch/routed-changes.ts';
 
 export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;

@@ -3,10 +3,10 @@
  * A repair reads each finding again in a transaction, so it may run beside writes.
  */
 import type { AbstractSnapshot } from 'abstract-level';
-import { readExpiry } from '../../api/database/index.js';
-import { encodeTuple, needsNoHistory, type SignalOptions } from '../../api/level/index.js';
-import { unlessRefused } from '../../runtime/io/index.js';
-import { pagesOf } from '../../storage/state/index.js';
+import { readExpiry } from '../../api/database/index.ts';
+import { encodeTuple, needsNoHistory, type SignalOptions } from '../../api/level/index.ts';
+import { unlessRefused } from '../../runtime/io/index.ts';
+import { pagesOf } from '../../storage/state/index.ts';
 import {
   type ByteDatabase,
   type ByteTransaction,
@@ -15,15 +15,15 @@ import {
   isReadyIn,
   readDefinition,
   type StoredIndex,
-} from './definition.js';
-import { ownField } from './field-paths.js';
-import type { ScannedEntry } from './filled-page.js';
-import { decodedRecord } from './foreign-values.js';
-import { asBuffers, type CollectionLayout, isPointer, keyText } from './layout.js';
-import { commitStep, type TransactionStarter } from './passes.js';
-import { readOptions } from './queries.js';
-import { recordsPerStep, wholeSpan } from './ranges.js';
-import type { QueryOptions } from './types.js';
+} from './definition.ts';
+import { ownField } from './field-paths.ts';
+import type { ScannedEntry } from './filled-page.ts';
+import { decodedRecord } from './foreign-values.ts';
+import { asBuffers, type CollectionLayout, isPointer, keyText } from './layout.ts';
+import { commitStep, type TransactionStarter } from './passes.ts';
+import { readOptions } from './queries.ts';
+import { recordsPerStep, wholeSpan } from './ranges.ts';
+import type { QueryOptions } from './types.ts';
 
 export interface IndexCheck {
   readonly index: string;

@@ -5,21 +5,21 @@
  * Such a scan conflicts with inserts and expiries. So a step that fails is repeated as a pass
  * (passes.ts), which ends beside any other writes.
  */
-import { deleteStored } from '../../api/database/index.js';
-import type { SignalOptions } from '../../api/level/index.js';
-import { isThemisError } from '../../runtime/base/index.js';
-import { nodeClock } from '../../runtime/io/index.js';
-import { type ByteDatabase, type ByteTransaction, definitionIn } from './definition.js';
-import { asBuffers, type CollectionLayout } from './layout.js';
+import { deleteStored } from '../../api/database/index.ts';
+import type { SignalOptions } from '../../api/level/index.ts';
+import { isThemisError } from '../../runtime/base/index.ts';
+import { nodeClock } from '../../runtime/io/index.ts';
+import { type ByteDatabase, type ByteTransaction, definitionIn } from './definition.ts';
+import { asBuffers, type CollectionLayout } from './layout.ts';
 import {
   commitStep,
   scannedSteps,
   spanUpToLast,
   stepBytesMax,
   type TransactionStarter,
-} from './passes.js';
-import { recordsPerStep, type StoredSpan, spanAfter } from './ranges.js';
-import { type ChangeTerms, writeChanges } from './writes.js';
+} from './passes.ts';
+import { recordsPerStep, type StoredSpan, spanAfter } from './ranges.ts';
+import { type ChangeTerms, writeChanges } from './writes.ts';
 
 export interface ClearedRecords {
   readonly layout: CollectionLayout;

@@ -6,7 +6,7 @@
  * bounds may move between two pages.
  */
 import { crc32 } from 'node:zlib';
-import { copyBytes, ThemisError } from '../../runtime/base/index.js';
+import { copyBytes, ThemisError } from '../../runtime/base/index.ts';
 import {
   type GivenBounds,
   higher,
@@ -16,9 +16,9 @@ import {
   type StoredSpan,
   sharedSpan,
   spanAfter,
-} from './ranges.js';
-import { sealed, unsealed } from './sealed-bytes.js';
-import type { QueryPage } from './types.js';
+} from './ranges.ts';
+import { sealed, unsealed } from './sealed-bytes.ts';
+import type { QueryPage } from './types.ts';
 
 export interface CursorQuery {
   readonly sorting: Sorting;

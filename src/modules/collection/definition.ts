@@ -1,11 +1,11 @@
 /** The definition of a collection, as a program gives it and as the store keeps it. */
 import { randomUUID } from 'node:crypto';
-import type { Themis, Transaction } from '../../api/database/index.js';
-import { shown } from '../../api/level/index.js';
-import { bufferOf, invalid, must, ThemisError, unpooled } from '../../runtime/base/index.js';
-import type { QueryCondition } from '../../storage/state/index.js';
-import { checkName, optionsAmong } from '../common/index.js';
-import { isPath } from './field-paths.js';
+import type { Themis, Transaction } from '../../api/database/index.ts';
+import { shown } from '../../api/level/index.ts';
+import { bufferOf, invalid, must, ThemisError, unpooled } from '../../runtime/base/index.ts';
+import type { QueryCondition } from '../../storage/state/index.ts';
+import { checkName, optionsAmong } from '../common/index.ts';
+import { isPath } from './field-paths.ts';
 import {
   asBuffers,
   type CollectionLayout,
@@ -14,8 +14,8 @@ import {
   lacksMigration,
   nullOrderOf,
   storedNameOf,
-} from './layout.js';
-import type { Revisions } from './record-shape.js';
+} from './layout.ts';
+import type { Revisions } from './record-shape.ts';
 
 /** Collections give their encodings with each call, whichever the database has. */
 export type ByteDatabase = Themis<Buffer, Buffer>;

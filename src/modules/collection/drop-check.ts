@@ -6,10 +6,10 @@
  * the definition gives the handle a lease, and a drop outwaits that lease between its mark and its
  * first delete. A read that ends after the lease reads the definition again.
  */
-import { keepAlivePause, keepProcessAlive, nodeClock, nodeTimers } from '../../runtime/io/index.js';
-import { type ByteDatabase, type CollectionReader, definitionIn } from './definition.js';
-import { asBuffers, type CollectionLayout } from './layout.js';
-import type { QueryOptions } from './types.js';
+import { keepAlivePause, keepProcessAlive, nodeClock, nodeTimers } from '../../runtime/io/index.ts';
+import { type ByteDatabase, type CollectionReader, definitionIn } from './definition.ts';
+import { asBuffers, type CollectionLayout } from './layout.ts';
+import type { QueryOptions } from './types.ts';
 
 const leaseMs = 100;
 /** Allows for a timer that fires early, and for clocks of different speeds. */

@@ -4,9 +4,9 @@
  * Each commit checks the mark, so a process that was paused deletes nothing of a successor.
  */
 import { randomUUID } from 'node:crypto';
-import { deleteStored, type Themis } from '../../api/database/index.js';
-import type { SignalOptions } from '../../api/level/index.js';
-import { checkName, optionsAmong } from '../common/index.js';
+import { deleteStored, type Themis } from '../../api/database/index.ts';
+import type { SignalOptions } from '../../api/level/index.ts';
+import { checkName, optionsAmong } from '../common/index.ts';
 import {
   type ByteDatabase,
   type ByteTransaction,
@@ -15,10 +15,10 @@ import {
   putDefinition,
   readDefinition,
   type StoredIndex,
-} from './definition.js';
-import { outwaitLeases } from './drop-check.js';
-import { asBuffers, CollectionLayout } from './layout.js';
-import { keysInSteps, wholeSpan } from './ranges.js';
+} from './definition.ts';
+import { outwaitLeases } from './drop-check.ts';
+import { asBuffers, CollectionLayout } from './layout.ts';
+import { keysInSteps, wholeSpan } from './ranges.ts';
 
 /** See `Themis.dropCollection`. */
 export async function dropCollection(

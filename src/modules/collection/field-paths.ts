@@ -2,7 +2,7 @@
  * Finds the values of an index's fields in a record. A name with a dot is a path, unless the record
  * has a field of that name. An array or a set stands for each of its elements.
  */
-import { hasFields } from '../common/index.js';
+import { hasFields } from '../common/index.ts';
 
 type FieldRecord = Readonly<Record<string, unknown>>;
 type ValueChange = (value: unknown) => unknown;

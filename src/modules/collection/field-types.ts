@@ -14,20 +14,20 @@ import {
   partTypes,
   shown,
   typeMismatch,
-} from '../../api/level/index.js';
-import { invalid, isBytes } from '../../runtime/base/index.js';
-import { optionsAmong } from '../common/index.js';
+} from '../../api/level/index.ts';
+import { invalid, isBytes } from '../../runtime/base/index.ts';
+import { optionsAmong } from '../common/index.ts';
 import {
   type CollectionReader,
   definitionIn,
   lastDefinition,
   type StoredDefinition,
   sortedFields,
-} from './definition.js';
-import { fieldValues, isList, isPath, ownField } from './field-paths.js';
-import { asBuffers, type CollectionLayout, type Fields, invalidRecord } from './layout.js';
-import { type GivenBounds, isSamePart, rangeNames, type Sorting } from './ranges.js';
-import type { KeyPartType, QueryOptions } from './types.js';
+} from './definition.ts';
+import { fieldValues, isList, isPath, ownField } from './field-paths.ts';
+import { asBuffers, type CollectionLayout, type Fields, invalidRecord } from './layout.ts';
+import { type GivenBounds, isSamePart, rangeNames, type Sorting } from './ranges.ts';
+import type { KeyPartType, QueryOptions } from './types.ts';
 
 /** Rejects with THEMIS_CONFIG_INVALID. */
 export type TypeCheck = (reader: CollectionReader, options: QueryOptions) => Promise<void>;

@@ -7,7 +7,7 @@
  * whose expiry is no later than theirs. The rest is the range at one time. No clock of this process
  * takes part, since the clocks of nodes may differ from it.
  */
-import type { Fields } from './layout.js';
+import type { Fields } from './layout.ts';
 
 export type ScannedEntry = readonly [key: Buffer, value: Buffer, expiresMs?: number | undefined];
 

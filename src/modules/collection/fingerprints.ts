@@ -3,7 +3,7 @@
  * When they outgrow the bound, it discards the last bucket, and a further round has to take that.
  */
 import { hash } from 'node:crypto';
-import { MiB } from '../../runtime/base/index.js';
+import { MiB } from '../../runtime/base/index.ts';
 
 export const bucketCount = 256;
 /** Enough for three million keys in one round. */

@@ -1,10 +1,10 @@
 /** Values that a write beside the collection has put at the key of a record. */
-import { latin1 } from '../../runtime/base/index.js';
-import { unlessRefused } from '../../runtime/io/index.js';
-import { hasFields } from '../common/index.js';
-import { type ByteTransaction, readDefinition } from './definition.js';
-import { asBuffers, type CollectionLayout, type Fields, isPointer, recordIn } from './layout.js';
-import { wholeSpan } from './ranges.js';
+import { latin1 } from '../../runtime/base/index.ts';
+import { unlessRefused } from '../../runtime/io/index.ts';
+import { hasFields } from '../common/index.ts';
+import { type ByteTransaction, readDefinition } from './definition.ts';
+import { asBuffers, type CollectionLayout, type Fields, isPointer, recordIn } from './layout.ts';
+import { wholeSpan } from './ranges.ts';
 
 /** Null for a foreign value. */
 export function decodedRecord(value: Buffer, key: Uint8Array): Fields | null {

@@ -4,18 +4,18 @@
  * the source, too, so another hash only leads to a comparison with the stored values.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { SignalOptions } from '../../api/level/index.js';
-import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.js';
-import { type ByteDatabase, type StoredDefinition, shapeIn, sortedFields } from './definition.js';
-import { ownField } from './field-paths.js';
+import type { SignalOptions } from '../../api/level/index.ts';
+import { keepAlivePause, keepProcessAlive, nodeTimers } from '../../runtime/io/index.ts';
+import { type ByteDatabase, type StoredDefinition, shapeIn, sortedFields } from './definition.ts';
+import { ownField } from './field-paths.ts';
 import {
   type CollectionLayout,
   type Fields,
   invalidRecord,
   namingRecord,
   revisionOfRecord,
-} from './layout.js';
-import { storedRecords } from './stored-records.js';
+} from './layout.ts';
+import { storedRecords } from './stored-records.ts';
 
 /** Lets `Date.now()` advance. */
 const clockPauseMs = 3;

@@ -3,14 +3,14 @@
  * Invariants: every write reads the stored definition in its transaction, so each index that is
  * ready has exactly the entries of the records, whichever release of a program wrote them.
  */
-export { openCollection } from './collection.js';
-export { readDefinitions, unfinishedPasses } from './definition.js';
-export { fieldValues, mapElements, mapField } from './field-paths.js';
-export { sortedType, storedTypes } from './field-types.js';
-export { findCollections, placeOf, prefixOfApplication, recordJson } from './inspect.js';
-export { checkStorable, keyParts, keyText } from './layout.js';
-export { listCollections } from './listing.js';
-export { Themis, typed } from './method.js';
+export { openCollection } from './collection.ts';
+export { readDefinitions, unfinishedPasses } from './definition.ts';
+export { fieldValues, mapElements, mapField } from './field-paths.ts';
+export { sortedType, storedTypes } from './field-types.ts';
+export { findCollections, placeOf, prefixOfApplication, recordJson } from './inspect.ts';
+export { checkStorable, keyParts, keyText } from './layout.ts';
+export { listCollections } from './listing.ts';
+export { Themis, typed } from './method.ts';
 export type {
   Collection,
   CollectionCalls,
@@ -36,10 +36,10 @@ export type {
   StandardSchema,
   WithComputed,
   WithoutComputed,
-} from './types.js';
+} from './types.ts';
 export {
   type ExportedDefinition,
   UntypedCollection,
   type UntypedQuery,
   type UntypedRecord,
-} from './untyped-collection.js';
+} from './untyped-collection.ts';

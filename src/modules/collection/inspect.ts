@@ -1,9 +1,9 @@
 /** Tells the command line what a key belongs to, also in the sublevel of an application. */
-import type { Themis } from '../../api/database/index.js';
-import { bufferOf, latin1, sublevelBounds, toTagged } from '../../runtime/base/index.js';
-import { unlessRefused } from '../../runtime/io/index.js';
-import { parsedDefinition, type StoredDefinition } from './definition.js';
-import { asBuffers, definitionsPrefix, recordIn } from './layout.js';
+import type { Themis } from '../../api/database/index.ts';
+import { bufferOf, latin1, sublevelBounds, toTagged } from '../../runtime/base/index.ts';
+import { unlessRefused } from '../../runtime/io/index.ts';
+import { parsedDefinition, type StoredDefinition } from './definition.ts';
+import { asBuffers, definitionsPrefix, recordIn } from './layout.ts';
 
 export interface KeyPlace {
   /** As the option `sublevel`, such as `shop/eu`; empty for a key outside of sublevels. */

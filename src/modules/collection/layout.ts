@@ -21,7 +21,7 @@
  * watches.
  */
 import { randomFillSync } from 'node:crypto';
-import { decodeTuple, encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.js';
+import { decodeTuple, encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.ts';
 import {
   assert,
   copyBytes,
@@ -32,11 +32,11 @@ import {
   ThemisError,
   toTagged,
   unpooled,
-} from '../../runtime/base/index.js';
-import { recordKeyOf, type StampedJoin, stampedRecord } from '../../storage/state/index.js';
-import { cborEncoding, PageDecoder, unusual } from '../common/index.js';
-import { fieldValues, isBeyondPaths, isList, isPath, ownField } from './field-paths.js';
-import { RecordShape, type Revisions, storedCopy } from './record-shape.js';
+} from '../../runtime/base/index.ts';
+import { recordKeyOf, type StampedJoin, stampedRecord } from '../../storage/state/index.ts';
+import { cborEncoding, PageDecoder, unusual } from '../common/index.ts';
+import { fieldValues, isBeyondPaths, isList, isPath, ownField } from './field-paths.ts';
+import { RecordShape, type Revisions, storedCopy } from './record-shape.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 

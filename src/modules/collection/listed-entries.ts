@@ -4,12 +4,12 @@
  * A record with an array has an entry for each element, and is listed at the first of them in the
  * query's direction. That depends only on the record and the bounds, so pages need no shared state.
  */
-import { tuplesFrom } from '../../api/level/index.js';
-import type { StoredDefinition } from './definition.js';
-import { fieldValues } from './field-paths.js';
-import { mayHaveArray } from './field-types.js';
-import type { CollectionLayout, Fields, IndexShape } from './layout.js';
-import { type GivenBounds, isWithin, lower, type Sorting, type StoredSpan } from './ranges.js';
+import { tuplesFrom } from '../../api/level/index.ts';
+import type { StoredDefinition } from './definition.ts';
+import { fieldValues } from './field-paths.ts';
+import { mayHaveArray } from './field-types.ts';
+import type { CollectionLayout, Fields, IndexShape } from './layout.ts';
+import { type GivenBounds, isWithin, lower, type Sorting, type StoredSpan } from './ranges.ts';
 
 /** The entries of all pages of a query. */
 export interface EntrySelection extends StoredSpan {

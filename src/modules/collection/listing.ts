@@ -1,6 +1,6 @@
 /** The collections and sublevels at the top of a database, for the command line and the console. */
-import type { Themis } from '../../api/database/index.js';
-import { readDefinitions, unfinishedPasses } from './definition.js';
+import type { Themis } from '../../api/database/index.ts';
+import { readDefinitions, unfinishedPasses } from './definition.ts';
 
 const sublevelsMax = 10_000;
 

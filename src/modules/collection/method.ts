@@ -1,6 +1,6 @@
 /** Adds the calls for collections to the class of databases. The rest of this folder loads on demand. */
-import { Themis } from '../../api/database/index.js';
-import type { SignalOptions } from '../../api/level/index.js';
+import { Themis } from '../../api/database/index.ts';
+import type { SignalOptions } from '../../api/level/index.ts';
 import type {
   Collection,
   CollectionOptions,
@@ -10,10 +10,10 @@ import type {
   StandardSchema,
   WithComputed,
   WithoutComputed,
-} from './types.js';
-import { uncheckedSchema } from './unchecked-schema.js';
+} from './types.ts';
+import { uncheckedSchema } from './unchecked-schema.ts';
 
-declare module '../../api/database/themis.js' {
+declare module '../../api/database/themis.ts' {
   interface Themis<K, V> {
     /**
      * Opens or creates a collection, and resolves when its records are migrated and its indexes
@@ -69,11 +69,11 @@ declare module '../../api/database/themis.js' {
 }
 
 async function collection(this: Themis, name: string, options: never): Promise<unknown> {
-  return (await import('./collection.js')).openCollection(this, name, options);
+  return (await import('./collection.ts')).openCollection(this, name, options);
 }
 
 async function dropCollection(this: Themis, name: string, options: never): Promise<boolean> {
-  return (await import('./drops.js')).dropCollection(this, name, options);
+  return (await import('./drops.ts')).dropCollection(this, name, options);
 }
 
 Object.defineProperties(Themis.prototype, {

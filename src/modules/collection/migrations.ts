@@ -3,8 +3,8 @@
  * pass both use this file, so the pass accepts every record that the rehearsal has accepted.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { isThemisError, type ThemisError } from '../../runtime/base/index.js';
-import { nodeClock } from '../../runtime/io/index.js';
+import { isThemisError, type ThemisError } from '../../runtime/base/index.ts';
+import { nodeClock } from '../../runtime/io/index.ts';
 import {
   type CollectionLayout,
   type Fields,
@@ -13,12 +13,12 @@ import {
   recordIn,
   revisionOfRecord,
   type StoredRecord,
-} from './layout.js';
-import { type ScannedRecord, stepBytesMax } from './passes.js';
-import type { RehearsedResults } from './rehearsed-results.js';
-import { misfitOfStored } from './sample.js';
-import { inSchemaTime, type Misfit, misfitOf } from './schema.js';
-import type { StandardSchema } from './types.js';
+} from './layout.ts';
+import { type ScannedRecord, stepBytesMax } from './passes.ts';
+import type { RehearsedResults } from './rehearsed-results.ts';
+import { misfitOfStored } from './sample.ts';
+import { inSchemaTime, type Misfit, misfitOf } from './schema.ts';
+import type { StandardSchema } from './types.ts';
 
 export interface RecordChecks {
   readonly schema?: StandardSchema<unknown> | undefined;

@@ -10,11 +10,11 @@
  * A step has a bounded number of records and of bytes. A transaction with too many entries is
  * halved. The program's own code runs before the transaction, in slices of time (migrations.ts).
  */
-import { abortable, type SignalOptions } from '../../api/level/index.js';
-import { isThemisError, MiB, ThemisError } from '../../runtime/base/index.js';
-import type { ByteDatabase, ByteTransaction } from './definition.js';
-import { asBuffers, type CollectionLayout } from './layout.js';
-import { recordsPerStep, type StoredSpan, spanAfter, wholeSpan } from './ranges.js';
+import { abortable, type SignalOptions } from '../../api/level/index.ts';
+import { isThemisError, MiB, ThemisError } from '../../runtime/base/index.ts';
+import type { ByteDatabase, ByteTransaction } from './definition.ts';
+import { asBuffers, type CollectionLayout } from './layout.ts';
+import { recordsPerStep, type StoredSpan, spanAfter, wholeSpan } from './ranges.ts';
 
 export type TransactionStarter = <T>(work: (tx: ByteTransaction) => Promise<T>) => Promise<T>;
 

@@ -1,8 +1,8 @@
 /** Collects a page from the answers of a store's `query`, and decodes its records in place. */
-import type { EntryVisitor, QueryAnswer } from '../../storage/state/index.js';
-import { PageDecoder, unusual } from '../common/index.js';
-import { type Fields, hasStampAt, recordEndAt, recordIn, recordStart } from './layout.js';
-import type { EntryTest } from './listed-entries.js';
+import type { EntryVisitor, QueryAnswer } from '../../storage/state/index.ts';
+import { PageDecoder, unusual } from '../common/index.ts';
+import { type Fields, hasStampAt, recordEndAt, recordIn, recordStart } from './layout.ts';
+import type { EntryTest } from './listed-entries.ts';
 
 /** All answers of a thread lie in one memory. */
 let decoder: PageDecoder | undefined;

@@ -1,10 +1,10 @@
 /** The shape that a program gives its records beyond their schema: migrations and computed fields. */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { shown } from '../../api/level/index.js';
-import { invalid, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
-import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.js';
-import { ownField } from './field-paths.js';
+import { shown } from '../../api/level/index.ts';
+import { invalid, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.ts';
+import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.ts';
+import { ownField } from './field-paths.ts';
 
 type PlainRecord = Readonly<Record<string, unknown>>;
 type MigrateRecord = (record: PlainRecord) => unknown;

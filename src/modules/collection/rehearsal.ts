@@ -8,11 +8,11 @@
  * The scans use no snapshot, which would pin old versions for as long as the migrations take. The
  * pass checks every record again, so the rehearsal may miss a concurrent write.
  */
-import { abortable, type SignalOptions } from '../../api/level/index.js';
-import { ThemisError, warnOnce } from '../../runtime/base/index.js';
-import { setImmediate } from '../../runtime/io/index.js';
-import { type ByteDatabase, type StoredIndex, shapeIn } from './definition.js';
-import { bucketCount, FingerprintRound, fingerprint, fingerprintBytesMax } from './fingerprints.js';
+import { abortable, type SignalOptions } from '../../api/level/index.ts';
+import { ThemisError, warnOnce } from '../../runtime/base/index.ts';
+import { setImmediate } from '../../runtime/io/index.ts';
+import { type ByteDatabase, type StoredIndex, shapeIn } from './definition.ts';
+import { bucketCount, FingerprintRound, fingerprint, fingerprintBytesMax } from './fingerprints.ts';
 import {
   asBuffers,
   type CollectionLayout,
@@ -20,17 +20,17 @@ import {
   keyParts,
   recordIn,
   versionOfRecord,
-} from './layout.js';
+} from './layout.ts';
 import {
   isRecordFault,
   outcomeSlices,
   type RecordChecks,
   type RecordOutcome,
-} from './migrations.js';
-import { scannedSteps } from './passes.js';
-import { wholeSpan } from './ranges.js';
-import type { UpgradePlan } from './upgrade-plan.js';
-import { entriesOf, type IndexEntry, nameOfKey, uniqueConflict } from './writes.js';
+} from './migrations.ts';
+import { scannedSteps } from './passes.ts';
+import { wholeSpan } from './ranges.ts';
+import type { UpgradePlan } from './upgrade-plan.ts';
+import { entriesOf, type IndexEntry, nameOfKey, uniqueConflict } from './writes.ts';
 
 export interface RehearsalOptions extends SignalOptions, Omit<RecordChecks, 'migrates'> {
   readonly fingerprintBytes?: number;

@@ -1,6 +1,6 @@
 /** Keeps the first results of a rehearsal, so that the pass need not compute them again. */
-import { MiB } from '../../runtime/base/index.js';
-import { recordIn, type StoredRecord, versionOfRecord } from './layout.js';
+import { MiB } from '../../runtime/base/index.ts';
+import { recordIn, type StoredRecord, versionOfRecord } from './layout.ts';
 
 const bytesMax = 64 * MiB;
 /** The memory of an entry of the map beside its strings. */

@@ -10,16 +10,16 @@
  * Every program may delete. Each write reads the definition in its transaction, so from the start
  * of a migration on, no write adds a record that the migration would have to reach.
  */
-import { cborEncoding } from '../common/index.js';
-import { definitionChanged, type StoredDefinition, shapeIn } from './definition.js';
+import { cborEncoding } from '../common/index.ts';
+import { definitionChanged, type StoredDefinition, shapeIn } from './definition.ts';
 import {
   type CollectionLayout,
   type Fields,
   lacksMigration,
   revisionOfRecord,
   type StoredRecord,
-} from './layout.js';
-import { withDefaults } from './record-shape.js';
+} from './layout.ts';
+import { withDefaults } from './record-shape.ts';
 
 /** The record that a write may store over `old`. Throws THEMIS_COLLECTION_CHANGED. */
 export function admitted(

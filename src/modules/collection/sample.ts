@@ -5,10 +5,10 @@
  * A stored value that only fails a check is read and indexed correctly. It gets a warning, because
  * it may be the output of a transform, or fail a check such as "is in the future".
  */
-import { abortable, type SignalOptions } from '../../api/level/index.js';
-import { harmless, warnOnce } from '../../runtime/base/index.js';
-import { keepProcessAlive, nodeTimers, unlessRefused, within } from '../../runtime/io/index.js';
-import type { ByteDatabase } from './definition.js';
+import { abortable, type SignalOptions } from '../../api/level/index.ts';
+import { harmless, warnOnce } from '../../runtime/base/index.ts';
+import { keepProcessAlive, nodeTimers, unlessRefused, within } from '../../runtime/io/index.ts';
+import type { ByteDatabase } from './definition.ts';
 import {
   asBuffers,
   type CollectionLayout,
@@ -16,10 +16,10 @@ import {
   invalidRecord,
   keyText,
   revisionOfRecord,
-} from './layout.js';
-import { spanAfter, wholeSpan } from './ranges.js';
-import { type Misfit, misfitOf } from './schema.js';
-import type { StandardSchema } from './types.js';
+} from './layout.ts';
+import { spanAfter, wholeSpan } from './ranges.ts';
+import { type Misfit, misfitOf } from './schema.ts';
+import type { StandardSchema } from './types.ts';
 
 /** Keys often rise with time, so the two ends have the oldest and the newest records. */
 const recordsPerEnd = 16;

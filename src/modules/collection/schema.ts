@@ -1,9 +1,9 @@
 /** Checks records with a Standard Schema. */
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { keepProcessAlive, nodeTimers, within } from '../../runtime/io/index.js';
-import { copyOfData, hasFields } from '../common/index.js';
-import type { SchemaIssue, SchemaResult, StandardSchema } from './types.js';
+import { messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { keepProcessAlive, nodeTimers, within } from '../../runtime/io/index.ts';
+import { copyOfData, hasFields } from '../common/index.ts';
+import type { SchemaIssue, SchemaResult, StandardSchema } from './types.ts';
 
 export interface Misfit {
   /** Continues "The record …". */

@@ -5,7 +5,7 @@
  * Sealed bytes are the nonce, the tag, and the encrypted text with its padding: a one, and zeros.
  */
 import { createCipheriv, createDecipheriv, createHmac, hash } from 'node:crypto';
-import { harmless } from '../../runtime/base/index.js';
+import { harmless } from '../../runtime/base/index.ts';
 
 const algorithm = 'aes-256-gcm';
 const nonceBytes = 12;

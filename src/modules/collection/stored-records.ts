@@ -1,13 +1,13 @@
 /** Scans that compare all stored records with a definition. They write nothing. */
-import { abortable, type SignalOptions } from '../../api/level/index.js';
-import { warnOnce } from '../../runtime/base/index.js';
-import { setImmediate } from '../../runtime/io/index.js';
-import { type ByteDatabase, type StoredDefinition, sortedFields } from './definition.js';
-import { storedTypes, withTypesOf } from './field-types.js';
-import { decodedRecord } from './foreign-values.js';
-import type { CollectionLayout, StoredRecord } from './layout.js';
-import { scannedSteps } from './passes.js';
-import { wholeSpan } from './ranges.js';
+import { abortable, type SignalOptions } from '../../api/level/index.ts';
+import { warnOnce } from '../../runtime/base/index.ts';
+import { setImmediate } from '../../runtime/io/index.ts';
+import { type ByteDatabase, type StoredDefinition, sortedFields } from './definition.ts';
+import { storedTypes, withTypesOf } from './field-types.ts';
+import { decodedRecord } from './foreign-values.ts';
+import type { CollectionLayout, StoredRecord } from './layout.ts';
+import { scannedSteps } from './passes.ts';
+import { wholeSpan } from './ranges.ts';
 
 /** Skips foreign values. */
 export async function* storedRecords(

@@ -5,9 +5,9 @@ import type {
   Transactional,
   Watch,
   WithoutValues,
-} from '../../api/database/index.js';
-import type { KeyPart, SignalOptions, WriteConditions } from '../../api/level/index.js';
-import type { Lifetime } from '../../store/writes/index.js';
+} from '../../api/database/index.ts';
+import type { KeyPart, SignalOptions, WriteConditions } from '../../api/level/index.ts';
+import type { Lifetime } from '../../store/writes/index.ts';
 
 /** A schema of zod, valibot, arktype or another library that follows https://standardschema.dev. */
 export interface StandardSchema<Input, Output = Input> {

@@ -1,5 +1,5 @@
 /** The schema of `typed`. A collection recognizes it, and spares its records the copy for a check. */
-import type { StandardSchema } from './types.js';
+import type { StandardSchema } from './types.ts';
 
 export const uncheckedSchema: StandardSchema<unknown> = {
   '~standard': { validate: (value) => ({ value }) },

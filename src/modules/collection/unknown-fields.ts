@@ -4,9 +4,9 @@
  * object, also to another list, so a field is recognized by its name and value, not by its path.
  */
 import { inspect, isDeepStrictEqual, types } from 'node:util';
-import { copyOfData, hasFields } from '../common/index.js';
-import { ownField } from './field-paths.js';
-import type { Fields } from './layout.js';
+import { copyOfData, hasFields } from '../common/index.ts';
+import { ownField } from './field-paths.ts';
+import type { Fields } from './layout.ts';
 
 export interface NestedField {
   readonly path: readonly (string | number)[];

@@ -3,12 +3,12 @@
  * records as they are stored. It writes them in the stored revision, with the stored defaults; its
  * caller vouches for the work of migrations that are functions, and for computed fields.
  */
-import type { Themis } from '../../api/database/index.js';
-import { needsNoHistory, type SignalOptions, storedParts } from '../../api/level/index.js';
-import { assert, invalid, latin1, messageOf } from '../../runtime/base/index.js';
-import { pagesOf } from '../../storage/state/index.js';
-import { cborEncoding, checkName, optionsAmong, wholeNumber } from '../common/index.js';
-import { type CheckOptions, checkCollection, type IndexCheck } from './check.js';
+import type { Themis } from '../../api/database/index.ts';
+import { needsNoHistory, type SignalOptions, storedParts } from '../../api/level/index.ts';
+import { assert, invalid, latin1, messageOf } from '../../runtime/base/index.ts';
+import { pagesOf } from '../../storage/state/index.ts';
+import { cborEncoding, checkName, optionsAmong, wholeNumber } from '../common/index.ts';
+import { type CheckOptions, checkCollection, type IndexCheck } from './check.ts';
 import {
   type ByteDatabase,
   type ByteTransaction,
@@ -27,10 +27,10 @@ import {
   type StoredIndex,
   type StoredShape,
   shapeIn,
-} from './definition.js';
-import { dropIndex } from './drops.js';
-import type { ScannedEntry } from './filled-page.js';
-import { decodedRecord } from './foreign-values.js';
+} from './definition.ts';
+import { dropIndex } from './drops.ts';
+import type { ScannedEntry } from './filled-page.ts';
+import { decodedRecord } from './foreign-values.ts';
 import {
   asBuffers,
   CollectionLayout,
@@ -40,9 +40,9 @@ import {
   isPointer,
   revisionsOfRecord,
   versionOfRecord,
-} from './layout.js';
-import { type EntrySelection, entryTest, selectionOf } from './listed-entries.js';
-import { readOptions } from './queries.js';
+} from './layout.ts';
+import { type EntrySelection, entryTest, selectionOf } from './listed-entries.ts';
+import { readOptions } from './queries.ts';
 import {
   type GivenBounds,
   higher,
@@ -53,10 +53,10 @@ import {
   sortingBy,
   spanAfter,
   spanOfBounds,
-} from './ranges.js';
-import { RecordShape, withDefaults } from './record-shape.js';
-import { CollectionUpgrade } from './upgrade.js';
-import { type ChangeTerms, writeChanges } from './writes.js';
+} from './ranges.ts';
+import { RecordShape, withDefaults } from './record-shape.ts';
+import { CollectionUpgrade } from './upgrade.ts';
+import { type ChangeTerms, writeChanges } from './writes.ts';
 
 export interface UntypedRecord {
   readonly key: Buffer;

@@ -21,11 +21,11 @@
  * the schema strips are set aside first (unknown-fields.ts), so their siblings can change.
  */
 import { isDeepStrictEqual, types } from 'node:util';
-import { copyOfData, hasFields } from '../common/index.js';
-import { type Fields, invalidRecord } from './layout.js';
-import { outputOf, validated } from './schema.js';
-import type { StandardSchema } from './types.js';
-import { unknownFields, withFields, withoutFields } from './unknown-fields.js';
+import { copyOfData, hasFields } from '../common/index.ts';
+import { type Fields, invalidRecord } from './layout.ts';
+import { outputOf, validated } from './schema.ts';
+import type { StandardSchema } from './types.ts';
+import { unknownFields, withFields, withoutFields } from './unknown-fields.ts';
 
 interface CheckedUpdate {
   readonly schema: StandardSchema<unknown>;

@@ -1,8 +1,8 @@
 /** Compares a program's definition of a collection with the stored one. Nothing here does I/O. */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual, types } from 'node:util';
-import { invalid } from '../../runtime/base/index.js';
-import { cborEncoding } from '../common/index.js';
+import { invalid } from '../../runtime/base/index.ts';
+import { cborEncoding } from '../common/index.ts';
 import {
   definitionChanged,
   indexesMax,
@@ -13,10 +13,10 @@ import {
   type StoredShape,
   shapeIn,
   typesAmong,
-} from './definition.js';
-import { isPath } from './field-paths.js';
-import { type CollectionLayout, type Fields, type IndexShape, lacksMigration } from './layout.js';
-import type { MigrationStep } from './record-shape.js';
+} from './definition.ts';
+import { isPath } from './field-paths.ts';
+import { type CollectionLayout, type Fields, type IndexShape, lacksMigration } from './layout.ts';
+import type { MigrationStep } from './record-shape.ts';
 
 export interface WantedDefinition {
   readonly indexes: readonly IndexShape[];

@@ -11,10 +11,10 @@
  * processes may take part or be killed, and no record is migrated twice.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ofCluster, readExpiry } from '../../api/database/index.js';
-import type { SignalOptions } from '../../api/level/index.js';
-import { ThemisError, warnOnce } from '../../runtime/base/index.js';
-import { unlessRejected } from '../../runtime/io/index.js';
+import { ofCluster, readExpiry } from '../../api/database/index.ts';
+import type { SignalOptions } from '../../api/level/index.ts';
+import { ThemisError, warnOnce } from '../../runtime/base/index.ts';
+import { unlessRejected } from '../../runtime/io/index.ts';
 import {
   type ByteDatabase,
   type ByteTransaction,
@@ -28,11 +28,11 @@ import {
   type StoredDefinition,
   type StoredIndex,
   shapeIn,
-} from './definition.js';
-import { dropIndex, finishDrop } from './drops.js';
-import { changedFormulas, checkFormulas } from './formulas.js';
-import { asBuffers, type CollectionLayout, revisionOfRecord, storedNameOf } from './layout.js';
-import { isRecordFault, outcomeSlices, type RecordOutcome } from './migrations.js';
+} from './definition.ts';
+import { dropIndex, finishDrop } from './drops.ts';
+import { changedFormulas, checkFormulas } from './formulas.ts';
+import { asBuffers, type CollectionLayout, revisionOfRecord, storedNameOf } from './layout.ts';
+import { isRecordFault, outcomeSlices, type RecordOutcome } from './migrations.ts';
 import {
   commitStep,
   encodedPosition,
@@ -40,14 +40,14 @@ import {
   type ScannedRecord,
   scannedSteps,
   type TransactionStarter,
-} from './passes.js';
-import { rehearse } from './rehearsal.js';
-import { RehearsedResults } from './rehearsed-results.js';
-import { checkSample } from './sample.js';
-import { withScannedTypes } from './stored-records.js';
-import type { IndexProgress, MigrationProgress, StandardSchema } from './types.js';
-import { planUpgrade, type UpgradePlan, type WantedDefinition } from './upgrade-plan.js';
-import { addEntries, nameOfKey, type RecordChange, writeChanges } from './writes.js';
+} from './passes.ts';
+import { rehearse } from './rehearsal.ts';
+import { RehearsedResults } from './rehearsed-results.ts';
+import { checkSample } from './sample.ts';
+import { withScannedTypes } from './stored-records.ts';
+import type { IndexProgress, MigrationProgress, StandardSchema } from './types.ts';
+import { planUpgrade, type UpgradePlan, type WantedDefinition } from './upgrade-plan.ts';
+import { addEntries, nameOfKey, type RecordChange, writeChanges } from './writes.ts';
 
 export interface UpgradeOptions extends SignalOptions, WantedDefinition {
   readonly schema?: StandardSchema<unknown> | undefined;

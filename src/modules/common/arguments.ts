@@ -1,8 +1,8 @@
 /** Checks the arguments of modules. No hook gets their options, so an unknown one is refused. */
 import type { AbstractSublevelOptions } from 'abstract-level';
-import type { SublevelOf } from '../../api/database/index.js';
-import { checkGuard, isOptions, meantBy, shown, suggestion } from '../../api/level/index.js';
-import { invalid } from '../../runtime/base/index.js';
+import type { SublevelOf } from '../../api/database/index.ts';
+import { checkGuard, isOptions, meantBy, shown, suggestion } from '../../api/level/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
 
 /** A database in any form and with any encodings. */
 export type AnyDatabase = {

@@ -5,8 +5,8 @@
  */
 import { types } from 'node:util';
 import { addExtension, Encoder } from 'cbor-x/encode';
-import { shown } from '../../api/level/index.js';
-import { bufferOf, isBytes, ThemisError } from '../../runtime/base/index.js';
+import { shown } from '../../api/level/index.ts';
+import { bufferOf, isBytes, ThemisError } from '../../runtime/base/index.ts';
 
 /** Also ends a cycle. */
 const depthMax = 64;

@@ -1,7 +1,7 @@
 /** Copies a caller's value for code that may read it after the call. */
 import { types } from 'node:util';
-import { isBytes } from '../../runtime/base/index.js';
-import { hasFields } from './cbor.js';
+import { isBytes } from '../../runtime/base/index.ts';
+import { hasFields } from './cbor.ts';
 
 /** Deeper than a stored value may be. */
 const depthMax = 128;

@@ -1,5 +1,5 @@
 /** Makes a write of several steps behave like one call of `tx`. */
-import type { Transaction, UpdateOptions } from '../../api/database/index.js';
+import type { Transaction, UpdateOptions } from '../../api/database/index.ts';
 
 export interface JoinedWrite<Tx, T> extends Pick<UpdateOptions, 'signal'> {
   readonly lease?: UpdateOptions['lease'] | undefined;

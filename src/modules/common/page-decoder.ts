@@ -5,8 +5,8 @@
  * It knows JSON's values, `undefined` and dates. For anything else, and for malformed input, it
  * returns `unusual`, and the caller asks cbor-x. Invariant: any other result equals that of cbor-x.
  */
-import { viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 export const unusual = Symbol('unusual');
 

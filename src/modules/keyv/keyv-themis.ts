@@ -3,9 +3,9 @@
  * the write after a miss would conflict with the read of that miss.
  */
 import { EventEmitter } from 'node:events';
-import type { SublevelOf } from '../../api/database/index.js';
-import { invalid } from '../../runtime/base/index.js';
-import { type AnyDatabase, cborEncoding, checkName, optionsAmong } from '../common/index.js';
+import type { SublevelOf } from '../../api/database/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
+import { type AnyDatabase, cborEncoding, checkName, optionsAmong } from '../common/index.ts';
 
 type EntryKey = [namespace: string, key: string];
 type CacheEntries = SublevelOf<unknown, EntryKey, unknown>;

@@ -1,6 +1,6 @@
 /** The next slots of each kind, for as long as one watch of the slots lasts. */
-import { type SlotScan, SlotWindow } from './slot-window.js';
-import type { JobSlot } from './slots.js';
+import { type SlotScan, SlotWindow } from './slot-window.ts';
+import type { JobSlot } from './slots.ts';
 
 export class Agenda {
   readonly ready: SlotWindow;

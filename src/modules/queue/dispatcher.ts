@@ -7,24 +7,24 @@
  * last for hours. Two suspects never run in one process, whatever their queues.
  */
 import { randomUUID } from 'node:crypto';
-import { needsNoHistory } from '../../api/level/index.js';
-import { codeOf, isThemisError, Waiters } from '../../runtime/base/index.js';
-import { pause } from '../../runtime/io/index.js';
-import { Agenda } from './agenda.js';
-import { ClaimClock } from './claim-clock.js';
+import { needsNoHistory } from '../../api/level/index.ts';
+import { codeOf, isThemisError, Waiters } from '../../runtime/base/index.ts';
+import { pause } from '../../runtime/io/index.ts';
+import { Agenda } from './agenda.ts';
+import { ClaimClock } from './claim-clock.ts';
 import {
   type ClaimedJob,
   isRunWanted,
   takeStep,
   type WorkerStep,
   type WorkerStepResult,
-} from './job-step.js';
-import { isValueUnreadable, type JobPayload, type JobStore, parseState } from './job-store.js';
-import { isSuspect, type JobState } from './job-table.js';
-import { RunningJob, type RunSetting } from './running-job.js';
-import type { SlotScan } from './slot-window.js';
-import { alertSerial, idIn, type JobSlot, serialIn } from './slots.js';
-import { QueueWorker, type WorkerSetting } from './worker.js';
+} from './job-step.ts';
+import { isValueUnreadable, type JobPayload, type JobStore, parseState } from './job-store.ts';
+import { isSuspect, type JobState } from './job-table.ts';
+import { RunningJob, type RunSetting } from './running-job.ts';
+import type { SlotScan } from './slot-window.ts';
+import { alertSerial, idIn, type JobSlot, serialIn } from './slots.ts';
+import { QueueWorker, type WorkerSetting } from './worker.ts';
 
 export interface DispatcherSetting extends Omit<RunSetting, 'wake'> {
   readonly store: JobStore;

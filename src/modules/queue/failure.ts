@@ -1,6 +1,6 @@
 /** Turns whatever a job throws into bounded strings. */
 import { inspect, types } from 'node:util';
-import type { FailedJob } from './types.js';
+import type { FailedJob } from './types.ts';
 
 export type RunFailure = Pick<FailedJob<unknown>, 'error' | 'stack' | 'causes'>;
 

@@ -1,9 +1,9 @@
 /** Reads of queues for operators. They change nothing. */
-import type { Themis } from '../../api/database/index.js';
-import { type JobStore, jobStateKey, parseState } from './job-store.js';
-import { type JobState, jobPhase } from './job-table.js';
-import { compareSlots, idIn, type JobSlot, timeIn } from './slots.js';
-import type { JobInfo, JobStatus, QueueStats } from './types.js';
+import type { Themis } from '../../api/database/index.ts';
+import { type JobStore, jobStateKey, parseState } from './job-store.ts';
+import { type JobState, jobPhase } from './job-table.ts';
+import { compareSlots, idIn, type JobSlot, timeIn } from './slots.ts';
+import type { JobInfo, JobStatus, QueueStats } from './types.ts';
 
 export const jobStatuses = ['waiting', 'delayed', 'running', 'failed'] as const;
 

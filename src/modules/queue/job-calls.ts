@@ -1,22 +1,22 @@
 /** The calls that add and remove jobs, in a transaction of their own or in the caller's. */
 import { randomUUID } from 'node:crypto';
-import type { ModulePart } from '../../api/database/index.js';
-import { type AnyLevel, shown, storedKey } from '../../api/level/index.js';
-import { invalid } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { isTime } from '../../store/writes/index.js';
-import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.js';
+import type { ModulePart } from '../../api/database/index.ts';
+import { type AnyLevel, shown, storedKey } from '../../api/level/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { isTime } from '../../store/writes/index.ts';
+import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.ts';
 import {
   firstFailedId,
   type JobStore,
   type JobTransaction,
   type JobWrite,
   storedWrite,
-} from './job-store.js';
-import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.js';
-import { checkedSchedule } from './schedule.js';
-import type { AddOptions, FailedJob, JobOperation, QueueCalls } from './types.js';
+} from './job-store.ts';
+import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.ts';
+import { checkedSchedule } from './schedule.ts';
+import type { AddOptions, FailedJob, JobOperation, QueueCalls } from './types.ts';
 
 const scheduledRunId = /^(.+)@(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)(?:@[\da-f-]{36})*$/s;
 

@@ -1,17 +1,17 @@
 /** The jobs that one transaction of a worker reads and changes. It bounds the bytes of the commit. */
-import { MiB } from '../../runtime/base/index.js';
-import { cborEncoding } from '../common/index.js';
-import type { RunFailure } from './failure.js';
+import { MiB } from '../../runtime/base/index.ts';
+import { cborEncoding } from '../common/index.ts';
+import type { RunFailure } from './failure.ts';
 import {
   failedIds,
   isValueUnreadable,
   type JobMove,
   type JobStore,
   type JobTransaction,
-} from './job-store.js';
-import { type JobEvent, type JobState, jobChange, scheduleIdOf } from './job-table.js';
-import { idIn, type JobSlot, originalSlot } from './slots.js';
-import type { FailedJob } from './types.js';
+} from './job-store.ts';
+import { type JobEvent, type JobState, jobChange, scheduleIdOf } from './job-table.ts';
+import { idIn, type JobSlot, originalSlot } from './slots.ts';
+import type { FailedJob } from './types.ts';
 
 /** A step takes no further event beyond this. So it writes about twice as much at most. */
 const stepBytes = MiB / 2;

@@ -1,7 +1,7 @@
 /** One commit of a dispatcher: it renews claims, settles runs, wakes due jobs, and claims jobs. */
-import { must } from '../../runtime/base/index.js';
-import { JobLedger } from './job-ledger.js';
-import { type JobStore, type JobTransaction, jobSlots } from './job-store.js';
+import { must } from '../../runtime/base/index.ts';
+import { JobLedger } from './job-ledger.ts';
+import { type JobStore, type JobTransaction, jobSlots } from './job-store.ts';
 import {
   isSuspect,
   type JobState,
@@ -9,9 +9,9 @@ import {
   type QueuePolicy,
   type RunOutcome,
   scheduleIdOf,
-} from './job-table.js';
-import { compareSlots, idIn, type JobSlot, originalSlot } from './slots.js';
-import type { FailedJob } from './types.js';
+} from './job-table.ts';
+import { compareSlots, idIn, type JobSlot, originalSlot } from './slots.ts';
+import type { FailedJob } from './types.ts';
 
 export interface ClaimedJob {
   readonly id: string;

@@ -11,16 +11,16 @@
  *
  * Invariant: a state has the one slot that it names, and its data unless the job is removed.
  */
-import { reservedSublevel, type SublevelOf, type Transaction } from '../../api/database/index.js';
-import { type AnyLevel, defaultTtl, ownStoredValue, storedKey } from '../../api/level/index.js';
-import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { codeOf } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { expiryOf, type PlanGet } from '../../store/writes/index.js';
-import { type AnyDatabase, cborEncoding } from '../common/index.js';
-import { type JobState, jobPhase } from './job-table.js';
-import { type JobSlot, tierSlot } from './slots.js';
-import type { FailedJob } from './types.js';
+import { reservedSublevel, type SublevelOf, type Transaction } from '../../api/database/index.ts';
+import { type AnyLevel, defaultTtl, ownStoredValue, storedKey } from '../../api/level/index.ts';
+import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import { codeOf } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { expiryOf, type PlanGet } from '../../store/writes/index.ts';
+import { type AnyDatabase, cborEncoding } from '../common/index.ts';
+import { type JobState, jobPhase } from './job-table.ts';
+import { type JobSlot, tierSlot } from './slots.ts';
+import type { FailedJob } from './types.ts';
 
 export type JobTransaction = Pick<Transaction<unknown, unknown>, 'in'>;
 export type JobPayload = readonly [token: string, data: unknown];

@@ -12,10 +12,10 @@
  * expired claim counts against a job only if it began as a suspect; an event of a worker changes
  * nothing when it is repeated.
  */
-import { messageOf } from '../../runtime/base/index.js';
-import type { RunFailure } from './failure.js';
-import { firstDueMs, nextDueMs, type Schedule } from './schedule.js';
-import { alertSerial, compareSlots, type JobSlot, timeIn } from './slots.js';
+import { messageOf } from '../../runtime/base/index.ts';
+import type { RunFailure } from './failure.ts';
+import { firstDueMs, nextDueMs, type Schedule } from './schedule.ts';
+import { alertSerial, compareSlots, type JobSlot, timeIn } from './slots.ts';
 
 export interface QueuePolicy {
   readonly attemptsMax: number;

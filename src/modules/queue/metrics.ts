@@ -1,7 +1,7 @@
 /** The metrics of queues: their depth from the store, and the runs of this process. */
-import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
-import { jobStatuses } from './inspect.js';
-import type { QueueStats } from './types.js';
+import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.ts';
+import { jobStatuses } from './inspect.ts';
+import type { QueueStats } from './types.ts';
 
 const runLabels = ['succeeded', 'failed', 'timed_out', 'released'] as const;
 export type RunLabel = (typeof runLabels)[number];

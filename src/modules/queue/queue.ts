@@ -5,20 +5,20 @@ import {
   type SublevelOf,
   type Themis,
   type Transactional,
-} from '../../api/database/index.js';
-import { checkSignal, shown } from '../../api/level/index.js';
-import { invalid } from '../../runtime/base/index.js';
-import { type Clock, globalTiming, keepProcessAlive } from '../../runtime/io/index.js';
-import { familiesText } from '../../store/core/index.js';
+} from '../../api/database/index.ts';
+import { checkSignal, shown } from '../../api/level/index.ts';
+import { invalid } from '../../runtime/base/index.ts';
+import { type Clock, globalTiming, keepProcessAlive } from '../../runtime/io/index.ts';
+import { familiesText } from '../../store/core/index.ts';
 import {
   type AnyDatabase,
   checkName,
   joinTransaction,
   optionsAmong,
   wholeNumber,
-} from '../common/index.js';
-import { Dispatcher } from './dispatcher.js';
-import { jobStatuses, listQueues, readJob, readJobs, readStats } from './inspect.js';
+} from '../common/index.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { jobStatuses, listQueues, readJob, readJobs, readStats } from './inspect.ts';
 import {
   addPart,
   checkedDuration,
@@ -26,10 +26,10 @@ import {
   failedIdCharactersMax,
   idStem,
   queueCalls,
-} from './job-calls.js';
-import { JobStore } from './job-store.js';
-import type { QueuePolicy } from './job-table.js';
-import { type MeasuredQueue, queueFamilies, RunMeter } from './metrics.js';
+} from './job-calls.ts';
+import { JobStore } from './job-store.ts';
+import type { QueuePolicy } from './job-table.ts';
+import { type MeasuredQueue, queueFamilies, RunMeter } from './metrics.ts';
 import type {
   FailedJob,
   JobInfo,
@@ -41,7 +41,7 @@ import type {
   QueueOptions,
   QueueStats,
   WorkOptions,
-} from './types.js';
+} from './types.ts';
 
 export interface Queue<Data>
   extends QueueCalls<Data>,

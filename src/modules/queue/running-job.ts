@@ -1,11 +1,11 @@
 /** One run of a job, from its claim to its outcome: the handler, its signal and its time limit. */
-import { type CallerContext, ThemisError } from '../../runtime/base/index.js';
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import { describeFailure } from './failure.js';
-import type { ClaimedJob } from './job-step.js';
-import type { QueuePolicy, RunOutcome } from './job-table.js';
-import type { RunLabel, RunMeter } from './metrics.js';
-import type { QueueJob } from './types.js';
+import { type CallerContext, ThemisError } from '../../runtime/base/index.ts';
+import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
+import { describeFailure } from './failure.ts';
+import type { ClaimedJob } from './job-step.ts';
+import type { QueuePolicy, RunOutcome } from './job-table.ts';
+import type { RunLabel, RunMeter } from './metrics.ts';
+import type { QueueJob } from './types.ts';
 
 export type JobHandler = (job: QueueJob<never>) => unknown;
 

@@ -1,8 +1,8 @@
 /** The times at which a recurring job is due. */
 import { Cron } from 'croner';
-import { shown } from '../../api/level/index.js';
-import { invalid, messageOf } from '../../runtime/base/index.js';
-import { optionsAmong, wholeNumber } from '../common/index.js';
+import { shown } from '../../api/level/index.ts';
+import { invalid, messageOf } from '../../runtime/base/index.ts';
+import { optionsAmong, wholeNumber } from '../common/index.ts';
 
 export type Schedule =
   /** Five fields, or six with seconds. The default zone is UTC, not that of the machine. */

@@ -2,7 +2,7 @@
  * The first slots with one prefix, in memory. A scan goes on from the last slot and a watch adds
  * the new ones, so no read passes the deletions of earlier jobs twice.
  */
-import { compareSlots, type JobSlot, timeIn } from './slots.js';
+import { compareSlots, type JobSlot, timeIn } from './slots.ts';
 
 export type SlotScan = (prefix: JobSlot, gte: JobSlot, limit: number) => Promise<JobSlot[]>;
 

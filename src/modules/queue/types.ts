@@ -1,5 +1,5 @@
 /** The public types of queues. */
-import type { Schedule } from './schedule.js';
+import type { Schedule } from './schedule.ts';
 
 /** The calls of a queue, and of `tx.in(queue)`. */
 export interface QueueCalls<Data> {

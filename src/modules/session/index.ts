@@ -7,4 +7,4 @@ export {
   type SessionStore,
   type SessionStoreOptions,
   sessionStore,
-} from './session-store.js';
+} from './session-store.ts';

@@ -1,8 +1,8 @@
 /** Sessions as JSON with a TTL. After a logout the id has the value `false` for a day. */
 import { isDeepStrictEqual } from 'node:util';
-import { codeOf, evictOldest } from '../../runtime/base/index.js';
-import { globalTiming, queueMicrotask } from '../../runtime/io/index.js';
-import { type AnyDatabase, checkName, optionsAmong, wholeNumber } from '../common/index.js';
+import { codeOf, evictOldest } from '../../runtime/base/index.ts';
+import { globalTiming, queueMicrotask } from '../../runtime/io/index.ts';
+import { type AnyDatabase, checkName, optionsAmong, wholeNumber } from '../common/index.ts';
 
 export interface SessionStoreOptions {
   /** The sublevel. Default `sessions`. */

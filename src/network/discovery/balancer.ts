@@ -1,11 +1,11 @@
 /** Chooses among the current endpoints, by one strategy. */
 
-import type { BalancerName } from '../../runtime/config/index.js';
-import type { Clock, RandomStream } from '../../runtime/io/index.js';
-import type { CallOutcome, PeerChoice } from '../resilience/index.js';
-import type { Endpoint } from './endpoint.js';
-import { PeerView } from './peer-view.js';
-import { type Strategy, strategies, zoneAware } from './strategies.js';
+import type { BalancerName } from '../../runtime/config/index.ts';
+import type { Clock, RandomStream } from '../../runtime/io/index.ts';
+import type { CallOutcome, PeerChoice } from '../resilience/index.ts';
+import type { Endpoint } from './endpoint.ts';
+import { PeerView } from './peer-view.ts';
+import { type Strategy, strategies, zoneAware } from './strategies.ts';
 
 export interface BalancerOptions {
   readonly name: BalancerName;

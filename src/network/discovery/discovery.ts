@@ -1,13 +1,13 @@
 /** Keeps a list of endpoints up to date. A failed or empty lookup leaves the list unchanged. */
-import { harmless, messageOf, ThemisError, untilAborted } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { harmless, messageOf, ThemisError, untilAborted } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type RandomStream,
   RunDeadline,
   type TimerHandle,
   type Timers,
-} from '../../runtime/io/index.js';
-import type { Endpoint, Resolver } from './endpoint.js';
+} from '../../runtime/io/index.ts';
+import type { Endpoint, Resolver } from './endpoint.ts';
 
 export interface DiscoveryOptions {
   readonly resolver: Resolver;

@@ -1,6 +1,6 @@
 /** Endpoints from the DNS: all addresses of one host, or all hosts of a service. */
-import { codeOf, harmless, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { codeOf, harmless, messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type BackgroundFiles,
   type Clock,
@@ -9,8 +9,8 @@ import {
   retrying,
   type Timers,
   unlessRejected,
-} from '../../runtime/io/index.js';
-import { addressOf, isReachable, type Resolver } from './endpoint.js';
+} from '../../runtime/io/index.ts';
+import { addressOf, isReachable, type Resolver } from './endpoint.ts';
 
 /** One endpoint for each A and AAAA record, as a headless service of Kubernetes has them. */
 export function hostResolver(names: NameLookup, host: string, port: number): Resolver {

@@ -1,5 +1,5 @@
 /** Where a node can be reached. */
-import { hostPortOf } from '../../runtime/base/index.js';
+import { hostPortOf } from '../../runtime/base/index.ts';
 
 export interface Endpoint {
   /** `host:port` or `[IPv6]:port`. */

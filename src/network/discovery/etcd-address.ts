@@ -7,10 +7,10 @@
  * Secrets are in files, because the address appears in messages and in a node's settings.
  */
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { decodeFileText, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type BackgroundFiles, transientFailure } from '../../runtime/io/index.js';
-import { isReachable } from './endpoint.js';
+import { decodeFileText, messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type BackgroundFiles, transientFailure } from '../../runtime/io/index.ts';
+import { isReachable } from './endpoint.ts';
 
 const parameterNames = ['user', 'passwordFile', 'ca', 'cert', 'key'] as const;
 type EtcdParameters = Partial<Record<(typeof parameterNames)[number], string>>;

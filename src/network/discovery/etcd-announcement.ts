@@ -2,12 +2,12 @@
  * Lists a node in etcd while it runs: a key with a lease, which the node renews. If the node exits
  * without revoking the lease, etcd deletes the key half a minute later.
  */
-import { harmless, messageOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { Endpoint } from './endpoint.js';
-import type { EtcdAddress } from './etcd-address.js';
-import { base64, type EtcdDeps, EtcdGateway, member } from './etcd-gateway.js';
+import { harmless, messageOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { EtcdAddress } from './etcd-address.ts';
+import { base64, type EtcdDeps, EtcdGateway, member } from './etcd-gateway.ts';
 
 /** Two renewals in a row may fail before the lease ends. */
 const renewMs = (limits.announcementSeconds * 1000) / 4;

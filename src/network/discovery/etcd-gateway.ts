@@ -2,10 +2,10 @@
  * etcd's API over its JSON gateway (`/v3/...`, since etcd 3.4). Keys and values are in base64, and
  * 64-bit numbers are strings. Several hosts are members of one etcd cluster: any of them answers.
  */
-import { codeOf, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { BackgroundFiles, JsonCalls, TimerHandle, Timers } from '../../runtime/io/index.js';
-import { type EtcdAddress, type EtcdSecrets, readEtcdSecrets } from './etcd-address.js';
+import { codeOf, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { BackgroundFiles, JsonCalls, TimerHandle, Timers } from '../../runtime/io/index.ts';
+import { type EtcdAddress, type EtcdSecrets, readEtcdSecrets } from './etcd-address.ts';
 
 export interface EtcdDeps {
   readonly calls: JsonCalls;

@@ -1,9 +1,9 @@
 /** Endpoints that nodes announced in etcd (etcd-announcement.ts), watched for changes. */
-import { malformed, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
-import type { EtcdAddress } from './etcd-address.js';
-import { type EtcdDeps, EtcdGateway, member, rangeBelow } from './etcd-gateway.js';
+import { malformed, type ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type Endpoint, isReachable, type Resolver } from './endpoint.ts';
+import type { EtcdAddress } from './etcd-address.ts';
+import { type EtcdDeps, EtcdGateway, member, rangeBelow } from './etcd-gateway.ts';
 
 export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
   const { prefix } = address;

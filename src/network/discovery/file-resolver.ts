@@ -5,10 +5,10 @@
  *   db-1.example.org:7101  zone-a
  *   db-2.example.org:7101  zone-b
  */
-import { invalid, messageOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type BackgroundFiles, transientFailure } from '../../runtime/io/index.js';
-import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
+import { invalid, messageOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type BackgroundFiles, transientFailure } from '../../runtime/io/index.ts';
+import { type Endpoint, isReachable, type Resolver } from './endpoint.ts';
 
 export function fileResolver(files: BackgroundFiles, path: string): Resolver {
   return {

@@ -9,11 +9,11 @@
  * Invariant: a failed lookup removes no endpoint.
  * May import: base, config, io, resilience.
  */
-export { Balancer } from './balancer.js';
-export { Discovery } from './discovery.js';
-export { waitForHost } from './dns-resolver.js';
-export type { Endpoint } from './endpoint.js';
-export { type EtcdAddress, etcdAddressOf, readEtcdSecrets } from './etcd-address.js';
-export { EtcdAnnouncement } from './etcd-announcement.js';
-export type { EtcdDeps } from './etcd-gateway.js';
-export { addressesAt, type ResolverDeps, resolverOf } from './resolver-of.js';
+export { Balancer } from './balancer.ts';
+export { Discovery } from './discovery.ts';
+export { waitForHost } from './dns-resolver.ts';
+export type { Endpoint } from './endpoint.ts';
+export { type EtcdAddress, etcdAddressOf, readEtcdSecrets } from './etcd-address.ts';
+export { EtcdAnnouncement } from './etcd-announcement.ts';
+export type { EtcdDeps } from './etcd-gateway.ts';
+export { addressesAt, type ResolverDeps, resolverOf } from './resolver-of.ts';

@@ -1,8 +1,8 @@
 /** One client's load and latency statistics of a peer. */
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { type CallOutcome, LatencyWindow } from '../resilience/index.js';
-import type { Endpoint } from './endpoint.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { type CallOutcome, LatencyWindow } from '../resilience/index.ts';
+import type { Endpoint } from './endpoint.ts';
 
 const slowest = 0.99;
 

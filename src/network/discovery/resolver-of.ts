@@ -7,21 +7,21 @@
  *   srv:_themis._tcp.example.org       all hosts of a service
  *   etcd:10.0.0.1:2379,10.0.0.2:2379/themis    keys below a prefix (etcd-address.ts)
  */
-import { hostPortOf, shownAddress, ThemisError } from '../../runtime/base/index.js';
+import { hostPortOf, shownAddress, ThemisError } from '../../runtime/base/index.ts';
 import {
   type BackgroundFiles,
   type NameLookup,
   nodeJsonCalls,
   systemNames,
   type Timers,
-} from '../../runtime/io/index.js';
-import { lookUp } from './discovery.js';
-import { hostResolver, serviceResolver } from './dns-resolver.js';
-import { isReachable, type Resolver } from './endpoint.js';
-import { etcdAddressOf } from './etcd-address.js';
-import type { EtcdDeps } from './etcd-gateway.js';
-import { etcdResolver } from './etcd-resolver.js';
-import { fileResolver } from './file-resolver.js';
+} from '../../runtime/io/index.ts';
+import { lookUp } from './discovery.ts';
+import { hostResolver, serviceResolver } from './dns-resolver.ts';
+import { isReachable, type Resolver } from './endpoint.ts';
+import { etcdAddressOf } from './etcd-address.ts';
+import type { EtcdDeps } from './etcd-gateway.ts';
+import { etcdResolver } from './etcd-resolver.ts';
+import { fileResolver } from './file-resolver.ts';
 
 export interface ResolverDeps extends EtcdDeps {
   readonly names: NameLookup;

@@ -1,7 +1,7 @@
 /** The strategies of load balancing. */
-import type { BalancerName } from '../../runtime/config/index.js';
-import type { RandomStream } from '../../runtime/io/index.js';
-import type { PeerView } from './peer-view.js';
+import type { BalancerName } from '../../runtime/config/index.ts';
+import type { RandomStream } from '../../runtime/io/index.ts';
+import type { PeerView } from './peer-view.ts';
 
 /** `peers` is never empty. */
 export type Strategy = (peers: readonly PeerView[]) => PeerView;

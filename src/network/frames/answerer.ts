@@ -2,13 +2,13 @@
  * The answering end. It begins calls in their order, and stops reading while too many answers are
  * unsent: a slow caller delays only itself, and takes bounded memory.
  */
-import { malformed, type ThemisError } from '../../runtime/base/index.js';
-import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FramePort } from '../../runtime/io/index.js';
-import { Connection, type ConnectionDeps, type ConnectionListener } from './connection.js';
-import { kinds, writeError } from './message.js';
-import { type FrameOutbox, isLong } from './outbox.js';
+import { malformed, type ThemisError } from '../../runtime/base/index.ts';
+import { type BodyReader, bodyReader } from '../../runtime/codec/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FramePort } from '../../runtime/io/index.ts';
+import { Connection, type ConnectionDeps, type ConnectionListener } from './connection.ts';
+import { kinds, writeError } from './message.ts';
+import { type FrameOutbox, isLong } from './outbox.ts';
 
 /** Body of the answer; undefined for none. */
 export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;

@@ -8,8 +8,8 @@ import {
   bodyReader,
   type Codec,
   jsonBody,
-} from '../../runtime/codec/index.js';
-import type { PendingAnswer } from './answerer.js';
+} from '../../runtime/codec/index.ts';
+import type { PendingAnswer } from './answerer.ts';
 
 /** An answer is a body, which may be empty, or no body at all: the message `done`. */
 export interface AnswerCodec<Read, Written = Read> {

@@ -7,19 +7,19 @@
  * of closed: it has ended for all other calls, and closes with its last pin.
  */
 
-import { assert, ThemisError } from '../../runtime/base/index.js';
-import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert, ThemisError } from '../../runtime/base/index.ts';
+import type { BodyReader, BodyWriter } from '../../runtime/codec/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   EventLoopRef,
   type FramePort,
   RunDeadline,
   type Runtime,
   type Timers,
-} from '../../runtime/io/index.js';
-import type { ArgumentCodecs, SentArguments, TableCall } from './call-table.js';
-import { Connection, type ConnectionDeps } from './connection.js';
-import { kinds, readError } from './message.js';
+} from '../../runtime/io/index.ts';
+import type { ArgumentCodecs, SentArguments, TableCall } from './call-table.ts';
+import { Connection, type ConnectionDeps } from './connection.ts';
+import { kinds, readError } from './message.ts';
 
 /** Reads an answer; `null` for a call that succeeded without a result. */
 type Decode<T> = (body: BodyReader | null) => T;

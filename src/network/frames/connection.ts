@@ -2,12 +2,12 @@
  * One end of a connection: parses frames, and sends the hello and heartbeats. Caller and Answerer
  * are built on it.
  */
-import { assert, isThemisError, malformed, ThemisError } from '../../runtime/base/index.js';
-import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.js';
-import { headBytes, kinds, mark, protocols, readError, writeError } from './message.js';
-import { FrameOutbox, messageFrame } from './outbox.js';
+import { assert, isThemisError, malformed, ThemisError } from '../../runtime/base/index.ts';
+import { type BodyReader, bodyReader } from '../../runtime/codec/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.ts';
+import { headBytes, kinds, mark, protocols, readError, writeError } from './message.ts';
+import { FrameOutbox, messageFrame } from './outbox.ts';
 
 export interface ConnectionDeps {
   readonly timers: Timers;

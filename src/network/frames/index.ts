@@ -13,7 +13,7 @@
  * THEMIS_OUTCOME_UNKNOWN. No message of a frame is handled unless the whole frame is well formed.
  * Every queue is bounded. The layers above define the methods. May import: base, config, io, codec.
  */
-export { Answerer, type CallFailure, type PendingAnswer } from './answerer.js';
+export { Answerer, type CallFailure, type PendingAnswer } from './answerer.ts';
 export {
   type AnswerCodec,
   type ArgumentCodecs,
@@ -29,9 +29,9 @@ export {
   servedCalls,
   type TableCall,
   type TableHandlers,
-} from './call-table.js';
-export { Caller, OpenCalls } from './caller.js';
-export { greetingOf, withGreeting } from './connection.js';
-export { readError, writeError } from './message.js';
-export { RefusedCalls } from './refused-calls.js';
-export { type Resource, Resources } from './resources.js';
+} from './call-table.ts';
+export { Caller, OpenCalls } from './caller.ts';
+export { greetingOf, withGreeting } from './connection.ts';
+export { readError, writeError } from './message.ts';
+export { RefusedCalls } from './refused-calls.ts';
+export { type Resource, Resources } from './resources.ts';

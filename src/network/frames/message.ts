@@ -19,8 +19,8 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../../runtime/base/index.js';
-import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
+} from '../../runtime/base/index.ts';
+import type { BodyReader, BodyWriter } from '../../runtime/codec/index.ts';
 
 export const headBytes = 9;
 

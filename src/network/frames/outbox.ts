@@ -5,11 +5,11 @@
  * are under way together, and the rest wait in their order.
  */
 
-import { assert, Deferred } from '../../runtime/base/index.js';
-import { BodyWriter } from '../../runtime/codec/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FramePort } from '../../runtime/io/index.js';
-import { headBytes, kinds } from './message.js';
+import { assert, Deferred } from '../../runtime/base/index.ts';
+import { BodyWriter } from '../../runtime/codec/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FramePort } from '../../runtime/io/index.ts';
+import { headBytes, kinds } from './message.ts';
 
 /** A frame is sent when it has this many bytes, or when the tick ends. */
 const frameBytes = 64 * 1024;

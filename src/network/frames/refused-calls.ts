@@ -1,9 +1,9 @@
 /** Filters calls out of frames on their way to another end, and makes their failure messages. */
-import type { ThemisError } from '../../runtime/base/index.js';
-import { type BodyReader, BodyWriter, bodyOf, bodyReader } from '../../runtime/codec/index.js';
-import { checkForm } from './connection.js';
-import { headBytes, kinds, writeError } from './message.js';
-import { messageFrame } from './outbox.js';
+import type { ThemisError } from '../../runtime/base/index.ts';
+import { type BodyReader, BodyWriter, bodyOf, bodyReader } from '../../runtime/codec/index.ts';
+import { checkForm } from './connection.ts';
+import { headBytes, kinds, writeError } from './message.ts';
+import { messageFrame } from './outbox.ts';
 
 /** Invariant: all parts of a call pass, or none of them; the first part decides. */
 export class RefusedCalls {

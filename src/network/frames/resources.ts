@@ -1,6 +1,6 @@
 /** A caller's open resources at the answering end, by the numbers that the caller chose. */
-import { malformed, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { malformed, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 export interface Resource {
   /** Releases the resource without waiting. */

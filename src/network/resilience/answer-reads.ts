@@ -7,10 +7,10 @@
  * A read that gathers several keys from the leaders has no bound there. It reserves for each key,
  * at first for the longest value, and keeps a large reservation however long it takes.
  */
-import { SerialQueue, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import type { ShareHolding } from './shared-resources.js';
+import { SerialQueue, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import type { ShareHolding } from './shared-resources.ts';
 
 type Reserved = ShareHolding | Promise<ShareHolding>;
 

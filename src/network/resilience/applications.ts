@@ -2,7 +2,7 @@
  * The applications of a node's clients. An application is a sublevel that a confined client may
  * write. The node's observer measures them, and sets `refused` from the cluster's verdict.
  */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 
 /** Invariant: at most `applicationsMax` are listed, which bounds reports and labels. */
 export class Applications {

@@ -2,9 +2,9 @@
  * One attempt of a call. It settles by its deadline, even if the peer never answers. A pause of
  * this process extends the deadline.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import { RunDeadline, type Timers } from '../../runtime/io/index.js';
-import type { Deadline } from './deadline.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { RunDeadline, type Timers } from '../../runtime/io/index.ts';
+import type { Deadline } from './deadline.ts';
 
 export class CallAttempt {
   readonly peer: string;

@@ -10,10 +10,10 @@
  * again at once, and an unreachable one gets four calls a second.
  */
 
-import { evictOldest } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import type { CallMetrics } from './call-metrics.js';
+import { evictOldest } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import type { CallMetrics } from './call-metrics.ts';
 
 export type BreakerState =
   /** Times of failures, oldest first. */

@@ -1,5 +1,5 @@
 /** Metrics of retries, hedges and breakers. No label names a peer: there may be many. */
-import type { Counter, Gauge, MetricsArena } from '../../runtime/telemetry/index.js';
+import type { Counter, Gauge, MetricsArena } from '../../runtime/telemetry/index.ts';
 
 export type CallMetrics = Readonly<ReturnType<typeof defineCallMetrics>>;
 

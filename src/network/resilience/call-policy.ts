@@ -3,18 +3,18 @@
  * breakers, whether they go to the leader of a shard or to any replica.
  */
 
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type Clock,
   type RandomStream,
   type Runtime,
   retryDelayMs,
   type Timers,
-} from '../../runtime/io/index.js';
-import type { MetricsArena } from '../../runtime/telemetry/index.js';
-import { Breakers } from './breaker.js';
-import { type CallMetrics, defineCallMetrics } from './call-metrics.js';
-import { LoadLimit, QueueTrend } from './load-limit.js';
+} from '../../runtime/io/index.ts';
+import type { MetricsArena } from '../../runtime/telemetry/index.ts';
+import { Breakers } from './breaker.ts';
+import { type CallMetrics, defineCallMetrics } from './call-metrics.ts';
+import { LoadLimit, QueueTrend } from './load-limit.ts';
 
 export interface CallPolicyDeps extends Omit<Runtime, 'keepAlive'> {
   readonly arena: MetricsArena;

@@ -17,19 +17,19 @@
  * Invariants: a total is the sum of the clients' amounts, and never exceeds limit plus reserve. A
  * refusal names no other client; only `shortages` does.
  */
-import { assert, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type SlicePace, SliceTurns } from '../../runtime/io/index.js';
-import { AnswerReads } from './answer-reads.js';
-import { Applications } from './applications.js';
+import { assert, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type SlicePace, SliceTurns } from '../../runtime/io/index.ts';
+import { AnswerReads } from './answer-reads.ts';
+import { Applications } from './applications.ts';
 import {
   type ResourceBounds,
   type ResourceName,
   type SharedResource,
   type ShareHolding,
   sharedResources,
-} from './shared-resources.js';
-import { type LoopTiming, WriteRests } from './write-rests.js';
+} from './shared-resources.ts';
+import { type LoopTiming, WriteRests } from './write-rests.ts';
 
 /** The shard or lease, for a resource that each of them has. */
 type Scope = number | string;

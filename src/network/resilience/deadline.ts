@@ -1,5 +1,5 @@
 /** A deadline in monotonic time. Clocks differ between machines, so peers receive `leftMs`. */
-import type { Clock } from '../../runtime/io/index.js';
+import type { Clock } from '../../runtime/io/index.ts';
 
 export class Deadline {
   readonly #clock: Clock;

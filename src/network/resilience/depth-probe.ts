@@ -3,7 +3,7 @@
  * doubles the calls in flight: in a queue they then wait twice as long, and on a slow link no
  * longer than before.
  */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 
 /** A wait that grows by this factor indicates a queue. */
 const risenFactor = 1.25;

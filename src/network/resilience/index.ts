@@ -16,19 +16,19 @@
  *
  * May import: base, config, io, telemetry.
  */
-export { Applications } from './applications.js';
-export { CallAttempt } from './attempt.js';
-export type { CallOutcome } from './breaker.js';
-export { CallPolicy } from './call-policy.js';
+export { Applications } from './applications.ts';
+export { CallAttempt } from './attempt.ts';
+export type { CallOutcome } from './breaker.ts';
+export { CallPolicy } from './call-policy.ts';
 export {
   type ClientShare,
   ClientShares,
   ResourceLedger,
   unlimitedShare,
-} from './client-shares.js';
-export { Deadline } from './deadline.js';
-export { LatencyWindow } from './latency-window.js';
-export { type LoadLimit, LoadShare, type SharedLoad, SilenceWatch } from './load-limit.js';
-export { PeerCalls, type PeerChoice } from './peer-calls.js';
-export { type ResourceBounds, type ShareHolding, within } from './shared-resources.js';
-export type { LoopTiming } from './write-rests.js';
+} from './client-shares.ts';
+export { Deadline } from './deadline.ts';
+export { LatencyWindow } from './latency-window.ts';
+export { type LoadLimit, LoadShare, type SharedLoad, SilenceWatch } from './load-limit.ts';
+export { PeerCalls, type PeerChoice } from './peer-calls.ts';
+export { type ResourceBounds, type ShareHolding, within } from './shared-resources.ts';
+export type { LoopTiming } from './write-rests.ts';

@@ -1,5 +1,5 @@
 /** A percentile of the newest latencies. */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 
 /** The percentile is recomputed after this many samples. */
 const refreshEvery = 32;

@@ -5,12 +5,12 @@
  * calls stay slow under that limit, a DepthProbe checks whether the link is the cause.
  */
 
-import { harmless, KiB, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timing } from '../../runtime/io/index.js';
-import type { Counter } from '../../runtime/telemetry/index.js';
-import type { ResourceLedger } from './client-shares.js';
-import { DepthProbe } from './depth-probe.js';
+import { harmless, KiB, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock, TimerHandle, Timing } from '../../runtime/io/index.ts';
+import type { Counter } from '../../runtime/telemetry/index.ts';
+import type { ResourceLedger } from './client-shares.ts';
+import { DepthProbe } from './depth-probe.ts';
 
 export interface LoadLimitDeps {
   /** Describes the queue's calls in messages, such as `Writes to shard 1`. */

@@ -16,14 +16,14 @@ import {
   isThemisError,
   must,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { maySucceed, pause, type TimerHandle } from '../../runtime/io/index.js';
-import { CallAttempt } from './attempt.js';
-import type { CallOutcome } from './breaker.js';
-import type { CallPolicy } from './call-policy.js';
-import type { Deadline } from './deadline.js';
-import { LatencyWindow } from './latency-window.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { maySucceed, pause, type TimerHandle } from '../../runtime/io/index.ts';
+import { CallAttempt } from './attempt.ts';
+import type { CallOutcome } from './breaker.ts';
+import type { CallPolicy } from './call-policy.ts';
+import type { Deadline } from './deadline.ts';
+import { LatencyWindow } from './latency-window.ts';
 
 /** A read that is slower than this quantile is also sent to a second peer. */
 const hedgeShare = 0.95;

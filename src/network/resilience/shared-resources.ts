@@ -15,8 +15,8 @@
  *   staged values           take disk space only, until they expire
  *   long messages           of a session are bounded for each connection
  */
-import type { ErrorCode, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import type { ErrorCode, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 export interface SharedResource {
   /** The unit, in the plural, for messages. */

@@ -6,8 +6,8 @@
  * the commit, so no key stays locked for it. It is measured in the event loop's working time, so a
  * slow disk or a distant replica does not lengthen it.
  */
-import { limits } from '../../runtime/config/index.js';
-import type { Timing } from '../../runtime/io/index.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timing } from '../../runtime/io/index.ts';
 
 export interface LoopTiming extends Timing {
   /** Time in which the event loop has not waited, in milliseconds. */

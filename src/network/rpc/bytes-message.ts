@@ -3,8 +3,8 @@
  * are decoded without a copy.
  */
 
-import { ThemisError } from '../../runtime/base/index.js';
-import { BodyWriter } from '../../runtime/codec/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { BodyWriter } from '../../runtime/codec/index.ts';
 
 /** Field 1, length-delimited. */
 const tag = 0x0a;

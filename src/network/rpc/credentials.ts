@@ -17,9 +17,9 @@ import {
   TLSSocket,
   type TlsOptions,
 } from 'node:tls';
-import { evictOldest, messageOf, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { ByteSocket, Timers } from '../../runtime/io/index.js';
+import { evictOldest, messageOf, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { ByteSocket, Timers } from '../../runtime/io/index.ts';
 import {
   type CertificateFolder,
   type CertificateIdentity,
@@ -30,10 +30,10 @@ import {
   type PeerLost,
   rolesIn,
   tlsContextOf,
-} from '../security/index.js';
-import { authorizeConfined, rightOf } from './method-rights.js';
-import { ResumedChains } from './resumed-chains.js';
-import type { CallerStanding, Peer } from './server-stream.js';
+} from '../security/index.ts';
+import { authorizeConfined, rightOf } from './method-rights.ts';
+import { ResumedChains } from './resumed-chains.ts';
+import type { CallerStanding, Peer } from './server-stream.ts';
 
 export type Certificates = Pick<
   CertificateFolder,

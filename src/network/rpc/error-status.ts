@@ -11,12 +11,12 @@ import {
   messageOf,
   type StatusName,
   ThemisError,
-} from '../../runtime/base/index.js';
-import type { Any } from './generated/google/protobuf/any.js';
-import { ErrorInfo, RetryInfo } from './generated/google/rpc/error_details.js';
-import { Status } from './generated/google/rpc/status.js';
-import type { CallStatus } from './server-stream.js';
-import { statusCodes, statusNameOf } from './status-codes.js';
+} from '../../runtime/base/index.ts';
+import type { Any } from './generated/google/protobuf/any.ts';
+import { ErrorInfo, RetryInfo } from './generated/google/rpc/error_details.ts';
+import { Status } from './generated/google/rpc/status.ts';
+import type { CallStatus } from './server-stream.ts';
+import { statusCodes, statusNameOf } from './status-codes.ts';
 
 /** The trailer of gRPC that has the google.rpc.Status. */
 export const detailsHeader = 'grpc-status-details-bin';

@@ -20,37 +20,37 @@ export {
   clusterOf,
   type KnownCluster,
   statusOf,
-} from './client/cluster-questions.js';
-export { refusalOf } from './client/connector.js';
-export type { Dial } from './client/dial.js';
-export { MetadataClient } from './client/metadata-client.js';
-export type { RpcChannel } from './client/rpc-channel.js';
-export { RpcClient } from './client/rpc-client.js';
-export { certifiedPeer, followCertificates, serverTls } from './credentials.js';
+} from './client/cluster-questions.ts';
+export { refusalOf } from './client/connector.ts';
+export type { Dial } from './client/dial.ts';
+export { MetadataClient } from './client/metadata-client.ts';
+export type { RpcChannel } from './client/rpc-channel.ts';
+export { RpcClient } from './client/rpc-client.ts';
+export { certifiedPeer, followCertificates, serverTls } from './credentials.ts';
 export type {
   CommitOperation as RequestedOperation,
   WriteOperation as RequestedWrite,
-} from './generated/themis/v1/common.js';
-export { rolesFor } from './method-rights.js';
-export { GrpcNetwork } from './network/grpc-network.js';
-export { auditing, sessionGuard } from './server/audit.js';
-export { callMetrics } from './server/call-metrics.js';
-export type { Interceptor } from './server/call-runner.js';
-export { fullText } from './server/connection-quota.js';
-export { failureLog } from './server/failure-log.js';
-export { RpcServer } from './server/rpc-server.js';
-export { type Peer, peerText } from './server-stream.js';
-export { healthService, ServingStatus } from './services/health-service.js';
-export { metadataService } from './services/metadata-service.js';
-export { startOf, startText } from './services/node-start.js';
-export { reflectionService } from './services/reflection-service.js';
+} from './generated/themis/v1/common.ts';
+export { rolesFor } from './method-rights.ts';
+export { GrpcNetwork } from './network/grpc-network.ts';
+export { auditing, sessionGuard } from './server/audit.ts';
+export { callMetrics } from './server/call-metrics.ts';
+export type { Interceptor } from './server/call-runner.ts';
+export { fullText } from './server/connection-quota.ts';
+export { failureLog } from './server/failure-log.ts';
+export { RpcServer } from './server/rpc-server.ts';
+export { type Peer, peerText } from './server-stream.ts';
+export { healthService, ServingStatus } from './services/health-service.ts';
+export { metadataService } from './services/metadata-service.ts';
+export { startOf, startText } from './services/node-start.ts';
+export { reflectionService } from './services/reflection-service.ts';
 export {
   type ShardingHandlers,
   shardingService,
-} from './services/sharding-service.js';
+} from './services/sharding-service.ts';
 export {
   type LeaseHandlers,
   leaseService,
   type TransactionHandlers,
   transactionService,
-} from './services/unary-services.js';
+} from './services/unary-services.ts';

@@ -2,9 +2,9 @@
  * Access rights of the methods of gRPC and of the admin API. A method that does the work of a
  * session's call names that row, and has its right. A method that is not listed is refused.
  */
-import { type Confinement, type Right, type Role, rolesIn } from '../security/index.js';
-import { checkTargets, methods as rows, type SessionMethod } from '../session/index.js';
-import * as targets from './request-targets.js';
+import { type Confinement, type Right, type Role, rolesIn } from '../security/index.ts';
+import { checkTargets, methods as rows, type SessionMethod } from '../session/index.ts';
+import * as targets from './request-targets.ts';
 
 /**
  * The methods that have a row, by their names in gRPC: `/package.Service/Method`. Beside the row

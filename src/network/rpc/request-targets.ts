@@ -1,10 +1,10 @@
 /** The keys, ranges and leases in the requests of gRPC, for the check of confined clients. */
-import type { CallTarget } from '../session/index.js';
+import type { CallTarget } from '../session/index.ts';
 import type {
   BatchRequest,
   ScanRequest,
   ShardingServiceCommitRequest,
-} from './generated/themis/v1/sharding.js';
+} from './generated/themis/v1/sharding.ts';
 
 /** Lists the targets of a decoded request. The answer must show nothing but those targets. */
 export type RequestTargets = (request: never) => readonly CallTarget[];

@@ -3,8 +3,8 @@
  * certificate only, and its CAs must be checked like those of a new connection.
  */
 import type { X509Certificate } from 'node:crypto';
-import { limits } from '../../runtime/config/index.js';
-import type { Chain } from '../security/index.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { Chain } from '../security/index.ts';
 
 export class ResumedChains {
   readonly #chains = new Map<string, Chain>();

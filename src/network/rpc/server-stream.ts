@@ -1,6 +1,6 @@
 /** One call as the connection carries it: messages each way, and a status at the end. */
-import type { ClientShare, ShareHolding } from '../resilience/index.js';
-import type { Confinement, Right } from '../security/index.js';
+import type { ClientShare, ShareHolding } from '../resilience/index.ts';
+import type { Confinement, Right } from '../security/index.ts';
 
 /** The other end of a connection. */
 export interface Peer {

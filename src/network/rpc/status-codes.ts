@@ -1,5 +1,5 @@
 /** Numbers of gRPC's status codes. */
-import type { StatusName } from '../../runtime/base/index.js';
+import type { StatusName } from '../../runtime/base/index.ts';
 
 export const statusCodes: Readonly<Record<StatusName, number>> = {
   CANCELLED: 1,

@@ -7,9 +7,9 @@
  * A full file becomes `audit.log.1`, and the one that had this name `audit.log.2`. Text that comes
  * from peers cannot end a line or control a terminal.
  */
-import { escapedCharacter, messageOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type BackgroundFiles, type Clock, unlessRejected } from '../../runtime/io/index.js';
+import { escapedCharacter, messageOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type BackgroundFiles, type Clock, unlessRejected } from '../../runtime/io/index.ts';
 
 export interface AuditEntry {
   readonly who: string;

@@ -6,7 +6,7 @@
  * handshake, but cannot check an open connection again.
  */
 import type { X509Certificate } from 'node:crypto';
-import { certificatesIn, invalidFile, type TextFile } from './pem-file.js';
+import { certificatesIn, invalidFile, type TextFile } from './pem-file.ts';
 
 /** A certificate first, then its issuers. */
 export type Chain = readonly [X509Certificate, ...X509Certificate[]];

@@ -15,12 +15,12 @@ import {
   messageOf,
   refuseSecretAsPath,
   type ThemisError,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import { Authorities, type Chain, subjectText } from './authorities.js';
-import { ClientCertificates } from './client-certificates.js';
-import { expiryFindings } from './expiry-findings.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
+import { Authorities, type Chain, subjectText } from './authorities.ts';
+import { ClientCertificates } from './client-certificates.ts';
+import { expiryFindings } from './expiry-findings.ts';
 import {
   type CertificateSource,
   readAllFiles,
@@ -28,14 +28,14 @@ import {
   readIdentities,
   readOwnFiles,
   readRevoked,
-} from './folder-files.js';
-import { identityText } from './identity.js';
-import { IdentityMap } from './identity-map.js';
-import { type Material, materialAt, readMaterial, readTrust, type Trust } from './material.js';
-import { checkPeer, type VerifiedPeer } from './peer-check.js';
-import { type PeerLost, PeerWatch } from './peer-watch.js';
-import { invalidFile } from './pem-file.js';
-import { RevokedList } from './revoked-list.js';
+} from './folder-files.ts';
+import { identityText } from './identity.ts';
+import { IdentityMap } from './identity-map.ts';
+import { type Material, materialAt, readMaterial, readTrust, type Trust } from './material.ts';
+import { checkPeer, type VerifiedPeer } from './peer-check.ts';
+import { type PeerLost, PeerWatch } from './peer-watch.ts';
+import { invalidFile } from './pem-file.ts';
+import { RevokedList } from './revoked-list.ts';
 
 export interface CertificateFolderOptions extends CertificateSource, Timing {
   /** Called once for each certificate of a connected client that expires soon. */

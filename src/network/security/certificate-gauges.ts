@@ -1,6 +1,6 @@
 /** The metrics of a folder of certificates, at a node or a client. */
-import type { MetricsArena } from '../../runtime/telemetry/index.js';
-import type { CertificateFolder } from './certificate-folder.js';
+import type { MetricsArena } from '../../runtime/telemetry/index.ts';
+import type { CertificateFolder } from './certificate-folder.ts';
 
 /** Returns a function that updates the gauges; call it before each scrape. */
 export function defineCertificateGauges(

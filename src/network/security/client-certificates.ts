@@ -1,9 +1,9 @@
 /** The certificates of a node's connected clients, for warnings before they expire. */
 import type { X509Certificate } from 'node:crypto';
-import { assert, evictOldest } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { startOf } from './authorities.js';
-import { expiryText, isExpiring } from './expiry-findings.js';
+import { assert, evictOldest } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { startOf } from './authorities.ts';
+import { expiryText, isExpiring } from './expiry-findings.ts';
 
 interface ConnectedClient {
   connections: number;

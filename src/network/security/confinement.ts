@@ -5,9 +5,9 @@
  * sublevel, `!shop!!orders!`. Keys are compared as latin1 strings, which sort like their bytes.
  */
 import { createHash } from 'node:crypto';
-import { sublevelBounds, ThemisError } from '../../runtime/base/index.js';
-import { type CertificateIdentity, identityText, type Role, sublevelsText } from './identity.js';
-import { type Right, rolesIn } from './rights.js';
+import { sublevelBounds, ThemisError } from '../../runtime/base/index.ts';
+import { type CertificateIdentity, identityText, type Role, sublevelsText } from './identity.ts';
+import { type Right, rolesIn } from './rights.ts';
 
 type ClientIdentity = Extract<CertificateIdentity, { kind: 'client' }>;
 

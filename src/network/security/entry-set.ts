@@ -2,7 +2,7 @@
  * A set of very many short lines. It keeps one string for each bucket of a hash table: a `Set` of
  * strings takes twice the memory, and stops the event loop when it grows.
  */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 
 const bucketCount = 4096;
 

@@ -1,7 +1,7 @@
 /** Warnings of certificates that expire soon, each with the file that holds it. */
 import type { X509Certificate } from 'node:crypto';
-import { limits } from '../../runtime/config/index.js';
-import { type Authorities, type Chain, endOf, startOf, subjectText } from './authorities.js';
+import { limits } from '../../runtime/config/index.ts';
+import { type Authorities, type Chain, endOf, startOf, subjectText } from './authorities.ts';
 
 export const renewalAdvice = 'put the renewed CA into that file, or change to another CA';
 

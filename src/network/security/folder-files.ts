@@ -1,11 +1,11 @@
 /** The names of the files in a folder of certificates, and how they are read. */
 import { join } from 'node:path';
-import { codeOf, decodeFileText, MiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { BackgroundFiles } from '../../runtime/io/index.js';
-import type { HolderKind, MaterialFiles, OwnFiles } from './material.js';
-import { invalidFile, type TextFile, unreadableFile } from './pem-file.js';
-import { type RevokedFile, revokedTooLong } from './revoked-list.js';
+import { codeOf, decodeFileText, MiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { BackgroundFiles } from '../../runtime/io/index.ts';
+import type { HolderKind, MaterialFiles, OwnFiles } from './material.ts';
+import { invalidFile, type TextFile, unreadableFile } from './pem-file.ts';
+import { type RevokedFile, revokedTooLong } from './revoked-list.ts';
 
 export interface CertificateSource {
   readonly path: string;

@@ -16,8 +16,8 @@ import {
   subjectNamesOf,
   uriFaultIn,
   urisOf,
-} from './identity.js';
-import { invalidFile, type TextFile } from './pem-file.js';
+} from './identity.ts';
+import { invalidFile, type TextFile } from './pem-file.ts';
 
 const dnsName = /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/;
 const uriName = /^(?!urn:themis:)[a-z][a-z0-9+.-]*:[^,"*]+$/;

@@ -8,11 +8,11 @@
  *
  * May import: base, config, io, telemetry.
  */
-export { type AuditEntry, AuditLog } from './audit-log.js';
-export { Authorities, type Chain, endOf, isRoot } from './authorities.js';
-export { CertificateFolder } from './certificate-folder.js';
-export { defineCertificateGauges } from './certificate-gauges.js';
-export { Confinement, lackingText } from './confinement.js';
+export { type AuditEntry, AuditLog } from './audit-log.ts';
+export { Authorities, type Chain, endOf, isRoot } from './authorities.ts';
+export { CertificateFolder } from './certificate-folder.ts';
+export { defineCertificateGauges } from './certificate-gauges.ts';
+export { Confinement, lackingText } from './confinement.ts';
 export {
   type CertificateIdentity,
   identityIn,
@@ -25,9 +25,9 @@ export {
   sublevelsMax,
   sublevelsText,
   urisOf,
-} from './identity.js';
-export { type HolderKind, tlsContextOf } from './material.js';
-export type { PeerLost } from './peer-watch.js';
-export { certificatesIn } from './pem-file.js';
-export { keyEntryOf, revocationIn, revokedTooLong } from './revoked-list.js';
-export { hasRight, isAdministrative, type Right, rolesIn } from './rights.js';
+} from './identity.ts';
+export { type HolderKind, tlsContextOf } from './material.ts';
+export type { PeerLost } from './peer-watch.ts';
+export { certificatesIn } from './pem-file.ts';
+export { keyEntryOf, revocationIn, revokedTooLong } from './revoked-list.ts';
+export { hasRight, isAdministrative, type Right, rolesIn } from './rights.ts';

@@ -4,8 +4,8 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
-import { KiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { KiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   Authorities,
   type Chain,
@@ -14,12 +14,12 @@ import {
   isValidAt,
   startOf,
   subjectText,
-} from './authorities.js';
-import { renewalAdvice } from './expiry-findings.js';
-import type { CertificateIdentity } from './identity.js';
-import { IdentityMap } from './identity-map.js';
-import { certificatesIn, invalidFile, privateKeyIn, type TextFile } from './pem-file.js';
-import { trialHandshake } from './trial-handshake.js';
+} from './authorities.ts';
+import { renewalAdvice } from './expiry-findings.ts';
+import type { CertificateIdentity } from './identity.ts';
+import { IdentityMap } from './identity-map.ts';
+import { certificatesIn, invalidFile, privateKeyIn, type TextFile } from './pem-file.ts';
+import { trialHandshake } from './trial-handshake.ts';
 
 export interface OwnFiles {
   readonly certificate: TextFile;

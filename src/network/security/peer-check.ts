@@ -1,10 +1,10 @@
 /** Decides whether the certificates of a peer are acceptable now, and says why not. */
 import type { X509Certificate } from 'node:crypto';
-import { ThemisError } from '../../runtime/base/index.js';
-import { type Chain, endOf, issuerText, startOf, subjectText } from './authorities.js';
-import { type CertificateIdentity, identityText } from './identity.js';
-import type { Material, Trust } from './material.js';
-import type { RevokedList } from './revoked-list.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { type Chain, endOf, issuerText, startOf, subjectText } from './authorities.ts';
+import { type CertificateIdentity, identityText } from './identity.ts';
+import type { Material, Trust } from './material.ts';
+import type { RevokedList } from './revoked-list.ts';
 
 export interface VerifiedPeer {
   readonly identity: CertificateIdentity;

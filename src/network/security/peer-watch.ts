@@ -1,8 +1,8 @@
 /** The peers of open connections, checked again when the rules change or a certificate expires. */
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
-import type { Chain } from './authorities.js';
-import { identityText, urisOf } from './identity.js';
-import type { VerifiedPeer } from './peer-check.js';
+import { messageOf, ThemisError } from '../../runtime/base/index.ts';
+import type { Chain } from './authorities.ts';
+import { identityText, urisOf } from './identity.ts';
+import type { VerifiedPeer } from './peer-check.ts';
 
 /** Called once, with the reason why a connection must end. */
 export type PeerLost = (why: ThemisError) => void;

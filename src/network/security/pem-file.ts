@@ -1,8 +1,8 @@
 /** Certificates and keys from files in PEM. Errors name the file and never quote it. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { transientFailure } from '../../runtime/io/index.js';
+import { messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { transientFailure } from '../../runtime/io/index.ts';
 
 export interface TextFile {
   readonly path: string;

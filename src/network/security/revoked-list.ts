@@ -7,11 +7,11 @@
  * A company's list has hundreds of thousands of lines, so it is parsed in slices, one a tick.
  */
 import { createHash, type X509Certificate } from 'node:crypto';
-import { decodeFileSlices, MiB, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import { EntrySet, EntrySetBuilder } from './entry-set.js';
-import { invalidFile, unreadableFile } from './pem-file.js';
+import { decodeFileSlices, MiB, type ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import { EntrySet, EntrySetBuilder } from './entry-set.ts';
+import { invalidFile, unreadableFile } from './pem-file.ts';
 
 export interface RevokedFile {
   readonly path: string;

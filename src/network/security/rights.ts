@@ -1,5 +1,5 @@
 /** The right that a call needs, and the certificates that have it. Roles do not include each other. */
-import type { CertificateIdentity, Role } from './identity.js';
+import type { CertificateIdentity, Role } from './identity.ts';
 
 /** `peer`: every node and client of the cluster. `node`: nodes alone. Or all of these roles. */
 export type Right = 'peer' | 'node' | readonly Role[];

@@ -5,9 +5,9 @@
  */
 import { Duplex } from 'node:stream';
 import { connect, createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { codeOf, messageOf } from '../../runtime/base/index.js';
-import { queueMicrotask } from '../../runtime/io/index.js';
-import type { CertificateIdentity } from './identity.js';
+import { codeOf, messageOf } from '../../runtime/base/index.ts';
+import { queueMicrotask } from '../../runtime/io/index.ts';
+import type { CertificateIdentity } from './identity.ts';
 
 /** Dates are checked by the injected clock, which OpenSSL cannot use. */
 const dateCodes: ReadonlySet<string> = new Set(['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID']);

@@ -14,33 +14,33 @@
  * Invariants: calls begin in their order; a write without an answer has an unknown outcome.
  */
 
-export { checkClientTargets } from './access/client-writes.js';
-export { confinedError } from './access/confined-answers.js';
-export { ConfinedOwners } from './access/confined-owners.js';
-export { checkTargets } from './access/confined-targets.js';
-export { noGuard, type SessionGuard } from './access/session-guard.js';
-export type { CallTarget } from './calls/arguments.js';
-export { checkCluster } from './calls/node-identity.js';
-export { methods, type SessionMethod } from './calls/table.js';
+export { checkClientTargets } from './access/client-writes.ts';
+export { confinedError } from './access/confined-answers.ts';
+export { ConfinedOwners } from './access/confined-owners.ts';
+export { checkTargets } from './access/confined-targets.ts';
+export { noGuard, type SessionGuard } from './access/session-guard.ts';
+export type { CallTarget } from './calls/arguments.ts';
+export { checkCluster } from './calls/node-identity.ts';
+export { methods, type SessionMethod } from './calls/table.ts';
 export {
   askEvents,
   askReport,
   askReports,
   type GatheredEvents,
   simultaneous,
-} from './node-client/ask-nodes.js';
-export { notRelayed } from './node-client/checked-port.js';
-export { NodeTable, type NodeTableDeps, type SessionLane } from './node-client/node-table.js';
-export { askNodes, givenUpSender } from './node-client/observe-calls.js';
-export { RemoteFragments } from './node-client/remote-fragments.js';
-export { RemoteNode } from './node-client/remote-node.js';
-export { RemoteShard } from './node-client/remote-shard.js';
-export type { ClientLeases } from './node-server/client-leases.js';
-export { ServedNode } from './node-server/served-node.js';
-export { declareCommand, outlastCallers } from './questions/command-callers.js';
-export type { SharedOwner, Sharing } from './questions/store-questions.js';
-export type { FoundOwner } from './store-client/owner-calls.js';
-export { ask, greetOwner, RemoteStore, requireUpgradedOwner } from './store-client/remote-store.js';
-export { SharedLink } from './store-client/shared-link.js';
-export { DirectLink } from './store-client/store-link.js';
-export { serveStore } from './store-server/serve-store.js';
+} from './node-client/ask-nodes.ts';
+export { notRelayed } from './node-client/checked-port.ts';
+export { NodeTable, type NodeTableDeps, type SessionLane } from './node-client/node-table.ts';
+export { askNodes, givenUpSender } from './node-client/observe-calls.ts';
+export { RemoteFragments } from './node-client/remote-fragments.ts';
+export { RemoteNode } from './node-client/remote-node.ts';
+export { RemoteShard } from './node-client/remote-shard.ts';
+export type { ClientLeases } from './node-server/client-leases.ts';
+export { ServedNode } from './node-server/served-node.ts';
+export { declareCommand, outlastCallers } from './questions/command-callers.ts';
+export type { SharedOwner, Sharing } from './questions/store-questions.ts';
+export type { FoundOwner } from './store-client/owner-calls.ts';
+export { ask, greetOwner, RemoteStore, requireUpgradedOwner } from './store-client/remote-store.ts';
+export { SharedLink } from './store-client/shared-link.ts';
+export { DirectLink } from './store-client/store-link.ts';
+export { serveStore } from './store-server/serve-store.ts';

@@ -3,14 +3,14 @@
  * accepts entries from the leader of the highest ballot. Every answer is durable before it is sent
  * (group-journal.ts). Lower ballots get a nack that names the promise.
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Ballot } from './ballot.js';
-import type { EntryBlock, EntryName } from './entry-block.js';
-import type { GroupEvent } from './group-event.js';
-import type { GroupState } from './group-state.js';
-import type { MemberName } from './membership.js';
-import type { Accept, Fetch, GroupMessage, OfGroup, SnapshotPart } from './message.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Ballot } from './ballot.ts';
+import type { EntryBlock, EntryName } from './entry-block.ts';
+import type { GroupEvent } from './group-event.ts';
+import type { GroupState } from './group-state.ts';
+import type { MemberName } from './membership.ts';
+import type { Accept, Fetch, GroupMessage, OfGroup, SnapshotPart } from './message.ts';
 
 type Installed = Extract<GroupEvent, { type: 'snapshotInstalled' }>;
 

@@ -6,8 +6,8 @@
  * A process that is frozen until it has been replaced always returns just after the timeout. Such
  * waits must not raise it step by step, so those that have expired count up to a lower bound only.
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 /** Invariant: `ms` is between the two bounds, and changes only in `observe`. */
 export class AdaptiveTimeout {

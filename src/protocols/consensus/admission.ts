@@ -3,13 +3,13 @@
  * and a removed member lacks later decisions, so messages of both are dropped
  * (docs/internals/CONSENSUS.md, Membership). So is a message that no correct node sends.
  */
-import { isThemisError } from '../../runtime/base/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type Ballot, epochMax, epochOf, nodeMax, nodeOf } from './ballot.js';
-import { type EntryBlock, entryKinds } from './entry-block.js';
-import { type MemberName, type Membership, votersOf } from './membership.js';
-import { decodeMembership } from './membership-codec.js';
-import type { GroupMessage, Message } from './message.js';
+import { isThemisError } from '../../runtime/base/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type Ballot, epochMax, epochOf, nodeMax, nodeOf } from './ballot.ts';
+import { type EntryBlock, entryKinds } from './entry-block.ts';
+import { type MemberName, type Membership, votersOf } from './membership.ts';
+import { decodeMembership } from './membership-codec.ts';
+import type { GroupMessage, Message } from './message.ts';
 
 /**
  * Requests bind only the receiver and count towards no quorum. The sender counts the answers by its

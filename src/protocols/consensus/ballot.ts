@@ -7,7 +7,7 @@
  * The epoch rises at every election; the priority decides between candidates of one epoch; the
  * node makes ballots of different nodes differ.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert } from '../../runtime/base/index.ts';
 
 /** 0 is no ballot: lower than any. */
 export type Ballot = number;

@@ -4,14 +4,14 @@
  *
  * Invariant: it sends `prepare` only once its own promise is durable, so no ballot is used twice.
  */
-import { assert, probe } from '../../runtime/base/index.js';
-import { type Ballot, ballotAbove } from './ballot.js';
-import type { EntryBlock } from './entry-block.js';
-import type { GroupState } from './group-state.js';
-import type { PromisedLog } from './log-choice.js';
-import { isMember, isVoter, type MemberName } from './membership.js';
-import type { Entries, GroupMessage } from './message.js';
-import { PhaseOne } from './phase-one.js';
+import { assert, probe } from '../../runtime/base/index.ts';
+import { type Ballot, ballotAbove } from './ballot.ts';
+import type { EntryBlock } from './entry-block.ts';
+import type { GroupState } from './group-state.ts';
+import type { PromisedLog } from './log-choice.ts';
+import { isMember, isVoter, type MemberName } from './membership.ts';
+import type { Entries, GroupMessage } from './message.ts';
+import { PhaseOne } from './phase-one.ts';
 
 export type CandidacyOutcome = 'open' | 'lead' | 'yielded' | 'failed';
 

@@ -11,10 +11,10 @@
  * A node *rests* while its groups are idle and its view stays the same: it sends fewer heartbeats,
  * and each of them announces that, so that the receiver waits longer for the next.
  */
-import { limits } from '../../runtime/config/index.js';
-import { AdaptiveTimeout } from './adaptive-timeout.js';
-import type { ClusterView } from './cluster-view.js';
-import type { Heartbeat } from './message.js';
+import { limits } from '../../runtime/config/index.ts';
+import { AdaptiveTimeout } from './adaptive-timeout.ts';
+import type { ClusterView } from './cluster-view.ts';
+import type { Heartbeat } from './message.ts';
 
 interface BeatTiming {
   readonly heartbeatMs: number;

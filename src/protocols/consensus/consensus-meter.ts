@@ -2,12 +2,12 @@
  * Turns steps of one replica into the instruments of consensus-metrics.ts. The cost is per event
  * and effect, not per entry.
  */
-import { type Ballot, epochOf } from './ballot.js';
-import type { ConsensusMetrics, PaxosInstruments } from './consensus-metrics.js';
-import type { GroupEffect, GroupRole } from './group-effect.js';
-import type { GroupEvent } from './group-event.js';
-import type { GroupReplica } from './group-replica.js';
-import type { GroupMessage } from './message.js';
+import { type Ballot, epochOf } from './ballot.ts';
+import type { ConsensusMetrics, PaxosInstruments } from './consensus-metrics.ts';
+import type { GroupEffect, GroupRole } from './group-effect.ts';
+import type { GroupEvent } from './group-event.ts';
+import type { GroupReplica } from './group-replica.ts';
+import type { GroupMessage } from './message.ts';
 
 /** Maximum blocks, and batches of proposals, timed at once; more are not timed. */
 const timedMax = 1_024;

@@ -3,13 +3,13 @@
  * `limits.measuredShardsMax` share the label value `other`. It has no gauges, since the shards
  * would overwrite each other's values.
  */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type Histogram,
   logLinearBounds,
   type MetricsArena,
-} from '../../runtime/telemetry/index.js';
-import type { GroupRole } from './group-effect.js';
+} from '../../runtime/telemetry/index.ts';
+import type { GroupRole } from './group-effect.ts';
 
 /** The label `role`, and the gauge's value while a replica has it. */
 const roles = [

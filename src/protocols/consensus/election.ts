@@ -3,10 +3,10 @@
  * quorum is a candidate; docs/internals/CONSENSUS.md, Who leads). Pure functions of the cluster
  * view.
  */
-import { limits } from '../../runtime/config/index.js';
-import type { RandomStream } from '../../runtime/io/index.js';
-import { nodeOf } from './ballot.js';
-import type { ClusterView } from './cluster-view.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { RandomStream } from '../../runtime/io/index.ts';
+import { nodeOf } from './ballot.ts';
+import type { ClusterView } from './cluster-view.ts';
 import {
   isVoter,
   type MemberName,
@@ -14,7 +14,7 @@ import {
   memberOf,
   quorumOf,
   votersOf,
-} from './membership.js';
+} from './membership.ts';
 
 /** Times of one group, in milliseconds. A wait for other nodes grows by `ClusterView.graceMs`. */
 export interface ConsensusTiming {

@@ -35,10 +35,10 @@ import {
   type ThemisError,
   viewOf,
   writeU64,
-} from '../../runtime/base/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { Ballot } from './ballot.js';
-import { FieldWriter } from './fields.js';
+} from '../../runtime/base/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { Ballot } from './ballot.ts';
+import { FieldWriter } from './fields.ts';
 
 export const entryKinds = {
   /** For the state machine. */

@@ -1,5 +1,5 @@
 /** Writes fixed-width little-endian fields in sequence. ByteReader reads them. */
-import { copyShared } from '../../runtime/base/index.js';
+import { copyShared } from '../../runtime/base/index.ts';
 export class FieldWriter {
   readonly bytes: Uint8Array;
   #at: number;

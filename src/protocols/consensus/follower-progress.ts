@@ -11,9 +11,9 @@
  * which every repetition would make slower.
  */
 
-import { assert } from '../../runtime/base/index.js';
-import type { EntryName } from './entry-block.js';
-import type { MemberName } from './membership.js';
+import { assert } from '../../runtime/base/index.ts';
+import type { EntryName } from './entry-block.ts';
+import type { MemberName } from './membership.ts';
 
 export interface WindowLimits {
   /** Accepts with entries that may be in flight to one member, and their bytes. */

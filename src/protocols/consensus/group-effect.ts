@@ -2,10 +2,10 @@
  * Effects that a replica requests, in order. The driver may delay any of them; the replica itself
  * waits for `durable` before it sends anything that must be durable.
  */
-import type { Ballot } from './ballot.js';
-import type { JournalRecord } from './journal-record.js';
-import type { MemberName, Membership } from './membership.js';
-import type { GroupMessage, RangeMessage, SnapshotPart, SnapshotProgress } from './message.js';
+import type { Ballot } from './ballot.ts';
+import type { JournalRecord } from './journal-record.ts';
+import type { MemberName, Membership } from './membership.ts';
+import type { GroupMessage, RangeMessage, SnapshotPart, SnapshotProgress } from './message.ts';
 
 export type GroupEffect =
   | { readonly type: 'send'; readonly to: number; readonly message: GroupMessage }

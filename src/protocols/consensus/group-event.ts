@@ -1,9 +1,9 @@
 /** Inputs of a group's replica. Every event is passed to `step` with the monotonic time. */
 
-import type { Ballot } from './ballot.js';
-import type { EntryBlock, EntryDraft, EntryName } from './entry-block.js';
-import type { MemberName, Membership } from './membership.js';
-import type { GroupMessage } from './message.js';
+import type { Ballot } from './ballot.ts';
+import type { EntryBlock, EntryDraft, EntryName } from './entry-block.ts';
+import type { MemberName, Membership } from './membership.ts';
+import type { GroupMessage } from './message.ts';
 
 export type GroupEvent =
   | { readonly type: 'message'; readonly from: MemberName; readonly message: GroupMessage }

@@ -4,11 +4,11 @@
  * records, holds messages back until theirs are durable, and tracks how much of the log is durable
  * and which records are obsolete.
  */
-import { assert, KiB } from '../../runtime/base/index.js';
-import type { EntryBlock } from './entry-block.js';
-import type { GroupEffect } from './group-effect.js';
-import type { JournalRecord } from './journal-record.js';
-import type { GroupMessage } from './message.js';
+import { assert, KiB } from '../../runtime/base/index.ts';
+import type { EntryBlock } from './entry-block.ts';
+import type { GroupEffect } from './group-effect.ts';
+import type { JournalRecord } from './journal-record.ts';
+import type { GroupMessage } from './message.ts';
 
 /** Records with entries that the log still has. */
 interface Written {

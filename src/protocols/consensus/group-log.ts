@@ -6,10 +6,10 @@
  * (log matching: Ongaro, Consensus: Bridging Theory and Practice, 3.5); the first block begins
  * after the base.
  */
-import { assert, lowerBound } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { EntryBlock, EntryName } from './entry-block.js';
-import type { IndexRange } from './message.js';
+import { assert, lowerBound } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { EntryBlock, EntryName } from './entry-block.ts';
+import type { IndexRange } from './message.ts';
 
 /** Discarded blocks after which the array is compacted. */
 const staleBlocksMax = 1_024;

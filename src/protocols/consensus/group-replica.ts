@@ -1,8 +1,8 @@
 /** One replica of one group, as the node that hosts it sees it; paxos-group.ts implements it. */
-import type { EntryBlock, EntryName } from './entry-block.js';
-import type { GroupEffect, GroupRole } from './group-effect.js';
-import type { GroupEvent } from './group-event.js';
-import type { Membership } from './membership.js';
+import type { EntryBlock, EntryName } from './entry-block.ts';
+import type { GroupEffect, GroupRole } from './group-effect.ts';
+import type { GroupEvent } from './group-event.ts';
+import type { Membership } from './membership.ts';
 
 export interface GroupReplica {
   /** Pure and synchronous; appends its requests to `effects`, in order. */

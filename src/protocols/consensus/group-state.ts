@@ -2,23 +2,23 @@
  * State that the roles of one replica share: the log, the journal, the promise, the commit index,
  * and the memberships in the log. All changes to them are made here.
  */
-import { assert, lowerBound, probe } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { RandomStream } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type Ballot, nodeOf } from './ballot.js';
-import type { ClusterView } from './cluster-view.js';
-import { backoffAfter, type ConsensusTiming, consensusTiming } from './election.js';
-import { type EntryBlock, type EntryName, entryKinds, joined } from './entry-block.js';
-import type { WindowLimits } from './follower-progress.js';
-import type { GroupEffect } from './group-effect.js';
-import type { RecoveredGroup } from './group-event.js';
-import { GroupJournal } from './group-journal.js';
-import { GroupLog } from './group-log.js';
-import type { PromisedLog } from './log-choice.js';
-import { isMember, type MemberName, type Membership } from './membership.js';
-import { decodeMembership } from './membership-codec.js';
-import type { GroupMessage, IndexRange } from './message.js';
+import { assert, lowerBound, probe } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { RandomStream } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type Ballot, nodeOf } from './ballot.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { backoffAfter, type ConsensusTiming, consensusTiming } from './election.ts';
+import { type EntryBlock, type EntryName, entryKinds, joined } from './entry-block.ts';
+import type { WindowLimits } from './follower-progress.ts';
+import type { GroupEffect } from './group-effect.ts';
+import type { RecoveredGroup } from './group-event.ts';
+import { GroupJournal } from './group-journal.ts';
+import { GroupLog } from './group-log.ts';
+import type { PromisedLog } from './log-choice.ts';
+import { isMember, type MemberName, type Membership } from './membership.ts';
+import { decodeMembership } from './membership-codec.ts';
+import type { GroupMessage, IndexRange } from './message.ts';
 
 /** Fraction of a group's entry budget that is kept after a snapshot, for members that lag. */
 const laggingPart = 1 / 8;

@@ -4,18 +4,18 @@
  * entries stay; commits are in order; a replica sends only durable state. May import: base, config,
  * io, telemetry, kernel.
  */
-export { AdaptiveTimeout } from './adaptive-timeout.js';
-export { type Ballot, ballotAbove, ceilingFor, nodeOf } from './ballot.js';
-export type { ClusterView } from './cluster-view.js';
-export { type ConnectivityTiming, connectivityTiming } from './connectivity.js';
-export { ConsensusMeter } from './consensus-meter.js';
-export { type ConsensusMetrics, defineConsensusMetrics } from './consensus-metrics.js';
+export { AdaptiveTimeout } from './adaptive-timeout.ts';
+export { type Ballot, ballotAbove, ceilingFor, nodeOf } from './ballot.ts';
+export type { ClusterView } from './cluster-view.ts';
+export { type ConnectivityTiming, connectivityTiming } from './connectivity.ts';
+export { ConsensusMeter } from './consensus-meter.ts';
+export { type ConsensusMetrics, defineConsensusMetrics } from './consensus-metrics.ts';
 export {
   areConnected,
   type ConsensusTiming,
   consensusTiming,
   type LeaderLoss,
-} from './election.js';
+} from './election.ts';
 export {
   blockOf,
   type Entry,
@@ -26,19 +26,19 @@ export {
   frameEnd,
   joined,
   logStart,
-} from './entry-block.js';
-export type { GroupEffect, GroupRole } from './group-effect.js';
+} from './entry-block.ts';
+export type { GroupEffect, GroupRole } from './group-effect.ts';
 export {
   type GroupEvent,
   journalBaseOf,
   type MembershipChange,
   type RecoveredGroup,
-} from './group-event.js';
-export { GroupLog } from './group-log.js';
-export type { GroupReplica } from './group-replica.js';
-export { readRecord, recordBytes, writeRecord } from './journal-codec.js';
-export type { BaseRecord, JournalRecord } from './journal-record.js';
-export { JournalReplay, type LostSequences } from './journal-replay.js';
+} from './group-event.ts';
+export { GroupLog } from './group-log.ts';
+export type { GroupReplica } from './group-replica.ts';
+export { readRecord, recordBytes, writeRecord } from './journal-codec.ts';
+export type { BaseRecord, JournalRecord } from './journal-record.ts';
+export { JournalReplay, type LostSequences } from './journal-replay.ts';
 export {
   type Member,
   type MemberName,
@@ -46,25 +46,25 @@ export {
   memberOf,
   quorumOf,
   votersOf,
-} from './membership.js';
-export { decodeMembership, encodeMembership } from './membership-codec.js';
+} from './membership.ts';
+export { decodeMembership, encodeMembership } from './membership-codec.ts';
 export type {
   Envelope,
   GroupMessage,
   RangeMessage,
   SnapshotPart,
   SnapshotProgress,
-} from './message.js';
-export { decodePacket, encodePacket } from './message-codec.js';
-export { PaxosGroup } from './paxos-group.js';
+} from './message.ts';
+export { decodePacket, encodePacket } from './message-codec.ts';
+export { PaxosGroup } from './paxos-group.ts';
 export {
   type GroupObserver,
   type NodeEffect,
   type NodeEvent,
   type NodeGroupEffect,
   PaxosNode,
-} from './paxos-node.js';
-export { markIn, rangeMark, splitAt } from './range-marks.js';
-export type { ReplicatedLog, WriteNumber } from './replicated-log.js';
-export { WriteSessionTable } from './session-table.js';
-export { SingleVoter } from './single-voter.js';
+} from './paxos-node.ts';
+export { markIn, rangeMark, splitAt } from './range-marks.ts';
+export type { ReplicatedLog, WriteNumber } from './replicated-log.ts';
+export { WriteSessionTable } from './session-table.ts';
+export { SingleVoter } from './single-voter.ts';

@@ -20,13 +20,13 @@
  *
  * All integers are little-endian. The log has a checksum over the whole payload besides.
  */
-import { assert, ByteReader, viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { readBlock } from './entry-block.js';
-import { FieldWriter } from './fields.js';
-import type { BaseRecord, JournalRecord } from './journal-record.js';
-import { decodeMembership, encodeMembership, membershipBytes } from './membership-codec.js';
+import { assert, ByteReader, viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { readBlock } from './entry-block.ts';
+import { FieldWriter } from './fields.ts';
+import type { BaseRecord, JournalRecord } from './journal-record.ts';
+import { decodeMembership, encodeMembership, membershipBytes } from './membership-codec.ts';
 
 const version = 1;
 const headerBytes = 16;

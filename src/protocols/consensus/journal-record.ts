@@ -4,9 +4,9 @@
  * that a new leader replaces is written again under later sequences. The state of an acceptor is
  * the fold of its journal (journal-replay.ts).
  */
-import type { Ballot } from './ballot.js';
-import type { EntryBlock } from './entry-block.js';
-import type { Membership } from './membership.js';
+import type { Ballot } from './ballot.ts';
+import type { EntryBlock } from './entry-block.ts';
+import type { Membership } from './membership.ts';
 
 export type JournalRecord =
   /** Nothing below this ballot is accepted any more. */

@@ -19,15 +19,15 @@
  * Entries in doubt at the end stay in the log, because they may be the last copy of a chosen entry.
  * The end then counts as unknown, so that no candidate treats the log as complete.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { Ballot } from './ballot.js';
-import { type EntryBlock, type EntryName, logStart } from './entry-block.js';
-import type { RecoveredGroup } from './group-event.js';
-import type { BaseRecord, JournalRecord } from './journal-record.js';
-import { RaisedBase } from './raised-base.js';
-import { ReplayedBlocks } from './replayed-blocks.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { Ballot } from './ballot.ts';
+import { type EntryBlock, type EntryName, logStart } from './entry-block.ts';
+import type { RecoveredGroup } from './group-event.ts';
+import type { BaseRecord, JournalRecord } from './journal-record.ts';
+import { RaisedBase } from './raised-base.ts';
+import { ReplayedBlocks } from './replayed-blocks.ts';
 
 /**
  * A range of sequences whose records may be lost; a null end is unbounded. If damage may have

@@ -4,10 +4,10 @@
  * down when it cannot work.
  */
 
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type Ballot, nodeOf } from './ballot.js';
-import { areConnected, hasQuorum, type LeaderLoss, successorsOf } from './election.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type Ballot, nodeOf } from './ballot.ts';
+import { areConnected, hasQuorum, type LeaderLoss, successorsOf } from './election.ts';
 import {
   blockOf,
   type EntryBlock,
@@ -15,15 +15,15 @@ import {
   type EntryName,
   entryKinds,
   joined,
-} from './entry-block.js';
-import { FollowerProgress } from './follower-progress.js';
-import type { MembershipChange } from './group-event.js';
-import type { GroupState } from './group-state.js';
-import type { PromisedLog } from './log-choice.js';
-import { isVoter, type MemberName, memberOf, quorumOf, reachedBy } from './membership.js';
-import { type ChangeResult, changeOf } from './membership-change.js';
-import { encodeMembership } from './membership-codec.js';
-import type { GroupMessage } from './message.js';
+} from './entry-block.ts';
+import { FollowerProgress } from './follower-progress.ts';
+import type { MembershipChange } from './group-event.ts';
+import type { GroupState } from './group-state.ts';
+import type { PromisedLog } from './log-choice.ts';
+import { isVoter, type MemberName, memberOf, quorumOf, reachedBy } from './membership.ts';
+import { type ChangeResult, changeOf } from './membership-change.ts';
+import { encodeMembership } from './membership-codec.ts';
+import type { GroupMessage } from './message.ts';
 
 const never = Number.POSITIVE_INFINITY;
 const nothing = new Uint8Array(0);

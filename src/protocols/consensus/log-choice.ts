@@ -14,7 +14,7 @@
  * nack quorum). But half does not meet the quorums of the membership before or after, and the
  * candidate's membership may differ from the chosen one by one change.
  */
-import type { Promised } from './message.js';
+import type { Promised } from './message.ts';
 
 export type PromisedLog = Omit<Promised, 'type'>;
 

@@ -6,9 +6,9 @@
  * leadership.ts checks two more rules: the previous change is committed, and so is an entry of the
  * leader's own ballot (the bug of single-server changes, raft-dev, July 2015).
  */
-import { nodeMax } from './ballot.js';
-import type { MembershipChange } from './group-event.js';
-import { type Member, type Membership, memberOf, quorumOf, votersOf } from './membership.js';
+import { nodeMax } from './ballot.ts';
+import type { MembershipChange } from './group-event.ts';
+import { type Member, type Membership, memberOf, quorumOf, votersOf } from './membership.ts';
 
 export type ChangeResult =
   | { readonly kind: 'changed'; readonly membership: Membership }

@@ -18,12 +18,12 @@
  *
  * All integers are little-endian. Members are in the order of their nodes, each node once.
  */
-import { assert, ByteReader, viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { nodeMax } from './ballot.js';
-import { FieldWriter } from './fields.js';
-import type { Member, MemberName, Membership } from './membership.js';
+import { assert, ByteReader, viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { nodeMax } from './ballot.ts';
+import { FieldWriter } from './fields.ts';
+import type { Member, MemberName, Membership } from './membership.ts';
 
 const version = 1;
 const headerBytes = 24;

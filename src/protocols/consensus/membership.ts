@@ -8,7 +8,7 @@
  * Every quorum is a majority of the voters. So any two quorums have a member in common, also those
  * of two memberships that differ by one change.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert } from '../../runtime/base/index.ts';
 
 export type MemberRole = 'voter' | 'learner';
 

@@ -3,12 +3,12 @@
  * type's fields stand in one order, in `put` and in `take` alike. Messages are made as whole
  * literals: spreads would cost more than all the reading.
  */
-import { assert, type ByteReader, unreachable } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type Ballot, nodeMax } from './ballot.js';
-import { type EntryBlock, readBlock } from './entry-block.js';
-import type { FieldWriter } from './fields.js';
+import { assert, type ByteReader, unreachable } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type Ballot, nodeMax } from './ballot.ts';
+import { type EntryBlock, readBlock } from './entry-block.ts';
+import type { FieldWriter } from './fields.ts';
 import type {
   Accept,
   Entries,
@@ -18,7 +18,7 @@ import type {
   OfGroup,
   Promised,
   SnapshotPart,
-} from './message.js';
+} from './message.ts';
 
 export const typeNumbers = {
   heartbeat: 1,

@@ -20,14 +20,14 @@
  * All integers are little-endian. Checksum, length and version stay where they are in all later
  * versions. Blocks and parts of snapshots that were decoded are views of the packet.
  */
-import { assert, ByteReader, invalidMessage, smallBytes } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { nodeMax } from './ballot.js';
-import type { EntryBlock } from './entry-block.js';
-import { FieldWriter } from './fields.js';
-import type { Envelope, Message } from './message.js';
-import { bodyBytes, putBody, takeBody, typeNumbers } from './message-body.js';
+import { assert, ByteReader, invalidMessage, smallBytes } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { nodeMax } from './ballot.ts';
+import type { EntryBlock } from './entry-block.ts';
+import { FieldWriter } from './fields.ts';
+import type { Envelope, Message } from './message.ts';
+import { bodyBytes, putBody, takeBody, typeNumbers } from './message-body.ts';
 
 const versions = { plain: 1, shortCommands: 2 } as const;
 const headerBytes = 64;

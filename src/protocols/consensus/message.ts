@@ -11,9 +11,9 @@
  *
  * A ballot that is lower than the receiver's promise is answered with a nack that names it.
  */
-import type { Ballot } from './ballot.js';
-import type { EntryBlock } from './entry-block.js';
-import type { MemberName } from './membership.js';
+import type { Ballot } from './ballot.ts';
+import type { EntryBlock } from './entry-block.ts';
+import type { MemberName } from './membership.ts';
 
 /** The addressing that precedes every message. */
 export interface Envelope {

@@ -3,11 +3,11 @@
  * file routes events to the role's rules and keeps their shared state; acceptor.ts has the rules of
  * every replica, candidacy.ts phase one, leadership.ts phase two.
  */
-import { assert, unreachable } from '../../runtime/base/index.js';
-import { Acceptor } from './acceptor.js';
-import { isPlausible } from './admission.js';
-import type { Ballot } from './ballot.js';
-import { Candidacy } from './candidacy.js';
+import { assert, unreachable } from '../../runtime/base/index.ts';
+import { Acceptor } from './acceptor.ts';
+import { isPlausible } from './admission.ts';
+import type { Ballot } from './ballot.ts';
+import { Candidacy } from './candidacy.ts';
 import {
   deferenceMs,
   electionDelay,
@@ -15,15 +15,15 @@ import {
   mayLead,
   successorsOf,
   whyLost,
-} from './election.js';
-import type { EntryBlock, EntryName } from './entry-block.js';
-import type { GroupEffect, GroupRole } from './group-effect.js';
-import type { GroupEvent, RecoveredGroup } from './group-event.js';
-import type { GroupReplica } from './group-replica.js';
-import { type GroupDeps, GroupState } from './group-state.js';
-import { Leadership } from './leadership.js';
-import { isVoter, type MemberName, type Membership, quorumOf } from './membership.js';
-import type { GroupMessage } from './message.js';
+} from './election.ts';
+import type { EntryBlock, EntryName } from './entry-block.ts';
+import type { GroupEffect, GroupRole } from './group-effect.ts';
+import type { GroupEvent, RecoveredGroup } from './group-event.ts';
+import type { GroupReplica } from './group-replica.ts';
+import { type GroupDeps, GroupState } from './group-state.ts';
+import { Leadership } from './leadership.ts';
+import { isVoter, type MemberName, type Membership, quorumOf } from './membership.ts';
+import type { GroupMessage } from './message.ts';
 
 const never = Number.POSITIVE_INFINITY;
 const answerTypes = new Set(['promise', 'entries', 'accepted', 'refused', 'snapshotProgress']);

@@ -9,15 +9,15 @@
  */
 
 import TinyQueue from 'tinyqueue';
-import { assert } from '../../runtime/base/index.js';
-import { mayEnter } from './admission.js';
-import type { ClusterView } from './cluster-view.js';
-import { Connectivity, type ConnectivityTiming } from './connectivity.js';
-import type { GroupEffect } from './group-effect.js';
-import type { GroupEvent } from './group-event.js';
-import type { GroupReplica } from './group-replica.js';
-import { type MemberName, type Membership, memberOf } from './membership.js';
-import type { Envelope, Message } from './message.js';
+import { assert } from '../../runtime/base/index.ts';
+import { mayEnter } from './admission.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { Connectivity, type ConnectivityTiming } from './connectivity.ts';
+import type { GroupEffect } from './group-effect.ts';
+import type { GroupEvent } from './group-event.ts';
+import type { GroupReplica } from './group-replica.ts';
+import { type MemberName, type Membership, memberOf } from './membership.ts';
+import type { Envelope, Message } from './message.ts';
 
 export type NodeEvent =
   /** A message arrived; its bytes were decoded for this cluster. */

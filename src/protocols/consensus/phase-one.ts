@@ -11,10 +11,10 @@
  * committed by a quorum that has a member in common with those before and after it (Ongaro, 4.1),
  * so the choice is made again among the voters of the newer one, until nothing newer turns up.
  */
-import { assert } from '../../runtime/base/index.js';
-import type { GroupLog } from './group-log.js';
-import { bestOf, holdingOf, type PromisedLog } from './log-choice.js';
-import { type Membership, memberOf, quorumOf } from './membership.js';
+import { assert } from '../../runtime/base/index.ts';
+import type { GroupLog } from './group-log.ts';
+import { bestOf, holdingOf, type PromisedLog } from './log-choice.ts';
+import { type Membership, memberOf, quorumOf } from './membership.ts';
 
 export type PhaseOneStep =
   /** More promises or answers are needed. */

@@ -2,12 +2,12 @@
  * The base of a log whose first entries are discarded: its membership and sessions are folded from
  * the entries that it moves over. They must be committed and applied.
  */
-import { assert } from '../../runtime/base/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type EntryBlock, type EntryName, entryKinds } from './entry-block.js';
-import type { BaseRecord } from './journal-record.js';
-import { decodeMembership } from './membership-codec.js';
-import { WriteSessionTable } from './session-table.js';
+import { assert } from '../../runtime/base/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type EntryBlock, type EntryName, entryKinds } from './entry-block.ts';
+import type { BaseRecord } from './journal-record.ts';
+import { decodeMembership } from './membership-codec.ts';
+import { WriteSessionTable } from './session-table.ts';
 
 export class RaisedBase {
   readonly #kernel: Kernel;

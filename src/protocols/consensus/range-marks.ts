@@ -1,5 +1,5 @@
 /** Marks in a group's log, at which its members hash one range of their states. */
-import { type EntryBlock, type EntryDraft, entryKinds } from './entry-block.js';
+import { type EntryBlock, type EntryDraft, entryKinds } from './entry-block.ts';
 
 /** A no-op without a session. `id` is from 1 to 2^32 - 1; every other no-op has 0 there. */
 export function rangeMark(id: number): EntryDraft {

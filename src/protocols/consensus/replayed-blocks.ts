@@ -2,9 +2,9 @@
  * The blocks of a group's log while its journal is replayed: in order of index, with gaps where
  * entries are missing. Work at the end is cheap; repairs in the middle are not.
  */
-import { assert } from '../../runtime/base/index.js';
-import type { Ballot } from './ballot.js';
-import type { EntryBlock, EntryName } from './entry-block.js';
+import { assert } from '../../runtime/base/index.ts';
+import type { Ballot } from './ballot.ts';
+import type { EntryBlock, EntryName } from './entry-block.ts';
 
 export class ReplayedBlocks {
   #blocks: EntryBlock[] = [];

@@ -22,11 +22,11 @@
  *                  12  4  zero
  *                  16  8  index     of that command's entry
  */
-import { assert, ByteReader, evictOldest, viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type EntryBlock, entryKinds, type WriteSessionEntry } from './entry-block.js';
-import { FieldWriter } from './fields.js';
+import { assert, ByteReader, evictOldest, viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type EntryBlock, entryKinds, type WriteSessionEntry } from './entry-block.ts';
+import { FieldWriter } from './fields.ts';
 
 const version = 1;
 const headerBytes = 16;

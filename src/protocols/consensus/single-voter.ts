@@ -2,10 +2,10 @@
  * Consensus of one: a command is committed when it is durable here. The quorum of a group of one
  * is the one acceptor's own disk (Lamport, Paxos Made Simple, section 2.2 with n = 1).
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { ReplicatedLog, WriteNumber } from './replicated-log.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { ReplicatedLog, WriteNumber } from './replicated-log.ts';
 
 /**
  * The storage that consensus consumes: an append-only log of records in shared memory, durable in

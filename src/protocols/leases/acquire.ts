@@ -1,13 +1,13 @@
 /** Acquires a lease by long polling. */
-import { harmless, isThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type Timing, throughOutages } from '../../runtime/io/index.js';
+import { harmless, isThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type Timing, throughOutages } from '../../runtime/io/index.ts';
 import {
   type AcquireRequest,
   grantedLate,
   type LeaseArbitration,
   notGranted,
-} from './lease-request.js';
+} from './lease-request.ts';
 
 export interface LeaseGrant {
   readonly token: number;

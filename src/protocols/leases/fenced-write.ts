@@ -2,10 +2,10 @@
  * Writes under a lease. Such a write reads the lease's fence key, so it
  * commits only while that key holds the writer's token, whichever shards it writes.
  */
-import type { Attempt } from '../transaction/index.js';
-import { HeldLease } from './held-lease.js';
-import { fenceKeyOf, fenceValueOf } from './lease-keys.js';
-import { type Fence, fenced, type LeaseArbitration } from './lease-request.js';
+import type { Attempt } from '../transaction/index.ts';
+import { HeldLease } from './held-lease.ts';
+import { fenceKeyOf, fenceValueOf } from './lease-keys.ts';
+import { type Fence, fenced, type LeaseArbitration } from './lease-request.ts';
 
 /** Throws THEMIS_FENCED. */
 export async function readFence(

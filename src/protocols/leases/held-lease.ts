@@ -3,11 +3,11 @@
  * arbiter from when it decided that request. So the signal aborts before the lease can be granted
  * again.
  */
-import { assert, harmless, inCallerContext, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import { type LeaseGrant, validMsOf } from './acquire.js';
-import { type Fence, fenced, type LeaseArbitration } from './lease-request.js';
+import { assert, harmless, inCallerContext, type ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
+import { type LeaseGrant, validMsOf } from './acquire.ts';
+import { type Fence, fenced, type LeaseArbitration } from './lease-request.ts';
 
 export interface Lease extends Fence {
   /** Aborts before anyone else can have the lease. Its reason has the code THEMIS_FENCED. */

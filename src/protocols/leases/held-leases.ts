@@ -1,11 +1,11 @@
 /** The leases that one open database holds or waits for. */
 
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type Runtime, within } from '../../runtime/io/index.js';
-import { acquire } from './acquire.js';
-import { HeldLease, type HeldLeaseDeps, type Lease } from './held-lease.js';
-import type { AcquireRequest } from './lease-request.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type Runtime, within } from '../../runtime/io/index.ts';
+import { acquire } from './acquire.ts';
+import { HeldLease, type HeldLeaseDeps, type Lease } from './held-lease.ts';
+import type { AcquireRequest } from './lease-request.ts';
 
 export interface HeldLeasesDeps extends Omit<HeldLeaseDeps, 'ended'>, Pick<Runtime, 'keepAlive'> {}
 

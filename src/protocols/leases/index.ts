@@ -1,5 +1,5 @@
 /** leases: locks with a TTL and a fencing token, their queues of waiters, and fenced writes. */
-export { acquire } from './acquire.js';
+export { acquire } from './acquire.ts';
 export {
   brokenFence,
   checkHolders,
@@ -7,11 +7,11 @@ export {
   fenceWrite,
   ownFence,
   readFence,
-} from './fenced-write.js';
-export { HeldLease, type Lease } from './held-lease.js';
-export { HeldLeases } from './held-leases.js';
-export { LeaseArbiter, uniqueId } from './lease-arbiter.js';
-export { fenceKeyOf, isLeaseKey, leaseNameOf, leaseRecordKeys, recordKeyOf } from './lease-keys.js';
+} from './fenced-write.ts';
+export { HeldLease, type Lease } from './held-lease.ts';
+export { HeldLeases } from './held-leases.ts';
+export { LeaseArbiter, uniqueId } from './lease-arbiter.ts';
+export { fenceKeyOf, isLeaseKey, leaseNameOf, leaseRecordKeys, recordKeyOf } from './lease-keys.ts';
 export {
   type AcquireRequest,
   checkFence,
@@ -23,4 +23,4 @@ export {
   type LeaseArbitration,
   type LeaseRequest,
   type LeaseStatus,
-} from './lease-request.js';
+} from './lease-request.ts';

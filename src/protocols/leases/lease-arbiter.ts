@@ -11,19 +11,19 @@
  * later grants, and raises the store's version floor. A token below that floor is replaced by the
  * floor, which no holder has: the lease refuses all writes until it expires.
  */
-import { assert, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { systemRandom, type TimerHandle, type Timing } from '../../runtime/io/index.js';
-import { floorOf } from '../../storage/state/index.js';
+import { assert, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { systemRandom, type TimerHandle, type Timing } from '../../runtime/io/index.ts';
+import { floorOf } from '../../storage/state/index.ts';
 import {
   type Attempt,
   defaultBudget,
   readingWork,
   type TransactionOperation,
   type Transactions,
-} from '../transaction/index.js';
-import { fenceKeyOf, fenceValueOf, recordKeyOf } from './lease-keys.js';
-import { type LeaseDecision, LeaseQueue, type LeaseState } from './lease-queue.js';
+} from '../transaction/index.ts';
+import { fenceKeyOf, fenceValueOf, recordKeyOf } from './lease-keys.ts';
+import { type LeaseDecision, LeaseQueue, type LeaseState } from './lease-queue.ts';
 import {
   checkName,
   checkRequest,
@@ -31,7 +31,7 @@ import {
   type LeaseArbitration,
   type LeaseRequest,
   type LeaseStatus,
-} from './lease-request.js';
+} from './lease-request.ts';
 
 export interface LeaseArbiterDeps extends Timing {
   readonly transactions: Transactions;

@@ -5,8 +5,8 @@
  *   record  prefix | "r" | "{" tag "}" | name     JSON of LeaseRecord
  *   fence   prefix | "f" | "{" tag "}" | name     the holder's token in decimal digits
  */
-import type { KeyRange } from '../../runtime/base/index.js';
-import { leaseKeysStart } from '../../storage/state/index.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import { leaseKeysStart } from '../../storage/state/index.ts';
 
 export const recordKeyOf = (name: string): Buffer => keyOf('r', name);
 export const fenceKeyOf = (name: string): Buffer => keyOf('f', name);

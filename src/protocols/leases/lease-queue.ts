@@ -1,6 +1,6 @@
 /** The holder and the waiters of one lease, as requests change them. No clock and no I/O. */
-import { limits } from '../../runtime/config/index.js';
-import type { AcquireRequest, LeaseAnswer, LeaseRequest, LeaseStatus } from './lease-request.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { AcquireRequest, LeaseAnswer, LeaseRequest, LeaseStatus } from './lease-request.ts';
 
 interface LeaseWaiter {
   readonly id: string;

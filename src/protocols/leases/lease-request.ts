@@ -1,7 +1,7 @@
 /** Requests to the arbiter of a lease. Each is plain data, and safe to repeat. */
 import { inspect } from 'node:util';
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 /** Identifies one grant of a lease, for fenced writes. */
 export interface Fence {

@@ -6,7 +6,7 @@
  * has all committed entries before it may propose, and no other replica commits while its ballot is
  * the highest. So the directory as read is still the newest when the update is committed.
  */
-import { type KeyRange, SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, SerialQueue, ThemisError } from '../../runtime/base/index.ts';
 import {
   type DirectoryRecord,
   decodeRecord,
@@ -14,9 +14,9 @@ import {
   directoryRange,
   encodeRecord,
   nameOfKey,
-} from './directory-record.js';
-import { SlotMap } from './slot-map.js';
-import type { SlotMove } from './slot-move.js';
+} from './directory-record.ts';
+import { SlotMap } from './slot-map.ts';
+import type { SlotMove } from './slot-move.ts';
 import {
   decodeLevel,
   decodeMove,
@@ -29,7 +29,7 @@ import {
   type NodeRecord,
   type PowerOffRecord,
   type ShardRecord,
-} from './topology.js';
+} from './topology.ts';
 
 export interface Topology {
   /** By number, ascending. */

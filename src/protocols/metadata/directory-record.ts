@@ -14,7 +14,7 @@
  *
  * Old stores may also have keys that begin with 00, 80 or 03 02; nothing reads them.
  */
-import { bufferOf, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
+import { bufferOf, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.ts';
 
 export interface DirectoryRecord {
   readonly version: number;

@@ -5,9 +5,9 @@
  * highest level that all its nodes have had together. It never falls. A call or format of level n
  * may be used once the cluster has level n, and no feature has a gate of its own.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import type { Topology, TopologyUpdate } from './cluster-directory.js';
-import type { Introduction } from './introduction.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import type { Topology, TopologyUpdate } from './cluster-directory.ts';
+import type { Introduction } from './introduction.ts';
 
 /** Rises with each release that adds a call, or a format that all nodes must read. */
 export const featureLevel = 8;

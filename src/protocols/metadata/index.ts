@@ -14,15 +14,15 @@ export {
   type Topology,
   type TopologyUpdate,
   type VersionedTopology,
-} from './cluster-directory.js';
-export { directoryKey } from './directory-record.js';
+} from './cluster-directory.ts';
+export { directoryKey } from './directory-record.ts';
 export {
   checkLevel,
   clusterLevel,
   featureLevel,
   previousRelease,
   raisedLevel,
-} from './feature-level.js';
+} from './feature-level.ts';
 export {
   type FoundingPlan,
   type GroupMembers,
@@ -38,8 +38,8 @@ export {
   packetIdOf,
   storeIdOf,
   type ValueRisk,
-} from './introduction.js';
-export { KeyShards } from './key-shards.js';
+} from './introduction.ts';
+export { KeyShards } from './key-shards.ts';
 export type {
   ClusterChange,
   JoinRequest,
@@ -48,7 +48,7 @@ export type {
   NodeAddresses,
   NodeFenceRequest,
   Welcome,
-} from './node-calls.js';
+} from './node-calls.ts';
 export {
   foundingMembers,
   foundingTopology,
@@ -58,7 +58,7 @@ export {
   placedFounding,
   replicasWantedIn,
   withMembers,
-} from './placement.js';
+} from './placement.ts';
 export {
   generationOf,
   generationsMax,
@@ -68,8 +68,8 @@ export {
   shardTitle,
   shownVersion,
   slotOf,
-} from './slot-map.js';
-export { beginMove, type SlotMove } from './slot-move.js';
+} from './slot-map.ts';
+export { beginMove, type SlotMove } from './slot-move.ts';
 export {
   inState,
   isPresent,
@@ -81,4 +81,4 @@ export {
   type PowerOffRecord,
   type ShardRecord,
   unnamedZone,
-} from './topology.js';
+} from './topology.ts';

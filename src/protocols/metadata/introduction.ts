@@ -1,6 +1,6 @@
 /** The handshake that nodes exchange while they start, and once a second afterwards. */
-import type { MemberName } from '../consensus/index.js';
-import type { VersionedTopology } from './cluster-directory.js';
+import type { MemberName } from '../consensus/index.ts';
+import type { VersionedTopology } from './cluster-directory.ts';
 
 /** One start of a node; starts are ordered by incarnation, then by boot. */
 export interface NodeBoot {

@@ -1,8 +1,8 @@
 /** The shards of keys and ranges under one slot map. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type SlotMap, slotOf } from './slot-map.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type SlotMap, slotOf } from './slot-map.ts';
 
 const braces = /^[^{]*\{[^}]+\}/;
 

@@ -1,8 +1,8 @@
 /** Calls about the cluster's nodes and directory, independent of their transport. */
-import type { MemberName } from '../consensus/index.js';
-import type { VersionedTopology } from './cluster-directory.js';
-import type { Introduction, NodeMembership, NodeStart } from './introduction.js';
-import type { SlotMap } from './slot-map.js';
+import type { MemberName } from '../consensus/index.ts';
+import type { VersionedTopology } from './cluster-directory.ts';
+import type { Introduction, NodeMembership, NodeStart } from './introduction.ts';
+import type { SlotMap } from './slot-map.ts';
 
 export interface JoinRequest {
   readonly address: string;

@@ -9,11 +9,11 @@
  * per zone. A move between nodes keeps that sum, and lowers the sum of the squares of the nodes'
  * loads.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Topology } from './cluster-directory.js';
-import { SlotMap } from './slot-map.js';
-import { type NodeRecord, type ShardRecord, unnamedZone } from './topology.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Topology } from './cluster-directory.ts';
+import { SlotMap } from './slot-map.ts';
+import { type NodeRecord, type ShardRecord, unnamedZone } from './topology.ts';
 
 const { replicasDefault, replicasMax } = limits;
 

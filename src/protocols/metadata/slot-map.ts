@@ -10,11 +10,11 @@
  * version 1 are 01 01 80 20 01 01.
  */
 
-import { assert, invalid, must, ThemisError, tryRead } from '../../runtime/base/index.js';
-import { type BodyWriter, bodyOf } from '../../runtime/codec/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { logIndexesMax } from '../../storage/state/index.js';
+import { assert, invalid, must, ThemisError, tryRead } from '../../runtime/base/index.ts';
+import { type BodyWriter, bodyOf } from '../../runtime/codec/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { logIndexesMax } from '../../storage/state/index.ts';
 
 const formatVersion = 1;
 const openBrace = 0x7b;

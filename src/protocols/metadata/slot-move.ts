@@ -6,8 +6,8 @@
  *   clearing   the map names the new owner; the former one deletes its copy
  *   done
  */
-import { invalid, ThemisError } from '../../runtime/base/index.js';
-import { groupOf, type SlotMap } from './slot-map.js';
+import { invalid, ThemisError } from '../../runtime/base/index.ts';
+import { groupOf, type SlotMap } from './slot-map.ts';
 
 export const movePhases = ['copying', 'clearing', 'done'] as const;
 

@@ -2,10 +2,10 @@
  * Nodes, shards and moves of slots as values of the cluster's directory: JSON, so that people can
  * read them, and checked field by field when they are read.
  */
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { MemberName } from '../consensus/index.js';
-import { movePhases, type SlotMove } from './slot-move.js';
+import { messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { MemberName } from '../consensus/index.ts';
+import { movePhases, type SlotMove } from './slot-move.ts';
 
 const nodeStates = ['JOINING', 'ACTIVE', 'DRAINING', 'LOST', 'LEFT'] as const;
 

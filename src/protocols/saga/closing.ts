@@ -1,6 +1,6 @@
 /** Interrupts user functions and pauses when the database closes. */
-import { ThemisError } from '../../runtime/base/index.js';
-import type { Timers } from '../../runtime/io/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
 
 type Listener = (error: ThemisError) => void;
 

@@ -15,15 +15,15 @@ import {
   isThemisError,
   must,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { isOutage, type Timing } from '../../runtime/io/index.js';
-import type { Closing } from './closing.js';
-import type { CheckedStep, CompensationContext, StepTransactionOptions } from './definition.js';
-import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.js';
-import { readAny, readOpen, writeRecord } from './records.js';
-import { repeat, retryDelayMs } from './repeat.js';
-import type { SagaDatabase } from './saga-database.js';
-import type { SagaMeter } from './saga-metrics.js';
+} from '../../runtime/base/index.ts';
+import { isOutage, type Timing } from '../../runtime/io/index.ts';
+import type { Closing } from './closing.ts';
+import type { CheckedStep, CompensationContext, StepTransactionOptions } from './definition.ts';
+import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.ts';
+import { readAny, readOpen, writeRecord } from './records.ts';
+import { repeat, retryDelayMs } from './repeat.ts';
+import type { SagaDatabase } from './saga-database.ts';
+import type { SagaMeter } from './saga-metrics.ts';
 import {
   type Direction,
   type Effect,
@@ -31,8 +31,8 @@ import {
   jsonOf,
   openKey,
   type SagaRecord,
-} from './saga-record.js';
-import { storedFailure } from './step-failure.js';
+} from './saga-record.ts';
+import { storedFailure } from './step-failure.ts';
 
 export interface CoordinatorDeps<Tx> extends Timing {
   readonly database: SagaDatabase<Tx>;

@@ -1,8 +1,8 @@
 /** The definition of a saga: its steps, and the context that their functions receive. */
 import type { Transcoder } from 'abstract-level';
-import { invalid } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { StepPlan } from './protocol.js';
+import { invalid } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { StepPlan } from './protocol.ts';
 
 /** A JSON value, as abstract-level types it. */
 export type Json = Transcoder.KnownEncodingOutput<'json'>;

@@ -20,16 +20,16 @@ export type {
   SagaDefinition,
   SagaStep,
   StepTransactionOptions,
-} from './definition.js';
-export { addSagaCounts, ReportedSagas } from './saga-counts.js';
-export type { SagaDatabase, SagaRecords } from './saga-database.js';
-export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.js';
+} from './definition.ts';
+export { addSagaCounts, ReportedSagas } from './saga-counts.ts';
+export type { SagaDatabase, SagaRecords } from './saga-database.ts';
+export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.ts';
 export {
   type Direction,
   isSagaRecord,
   openPrefix,
   type SagaState,
   type ThrownError,
-} from './saga-record.js';
-export { openSagas, type SagaStatus } from './saga-status.js';
-export { Sagas } from './sagas.js';
+} from './saga-record.ts';
+export { openSagas, type SagaStatus } from './saga-status.ts';
+export { Sagas } from './sagas.ts';

@@ -11,15 +11,15 @@
  * steps after the pivot must succeed: they are retried, and too many failures park the saga. The
  * same applies to a pivot without compensation that may have taken effect.
  */
-import { must, probe } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { must, probe } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type Direction,
   noRunner,
   type SagaRecord,
   type SagaState,
   type ThrownError,
-} from './saga-record.js';
+} from './saga-record.ts';
 
 /** The properties of a step that the protocol needs. */
 export interface StepPlan {

@@ -1,9 +1,9 @@
 /** Reads and writes the record of a saga within a transaction. */
-import { invalid } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { isCalled } from './protocol.js';
-import type { SagaRecords } from './saga-database.js';
+import { invalid } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { isCalled } from './protocol.ts';
+import type { SagaRecords } from './saga-database.ts';
 import {
   decodeRecord,
   encodeRecord,
@@ -12,7 +12,7 @@ import {
   openKey,
   type SagaRecord,
   unreadableText,
-} from './saga-record.js';
+} from './saga-record.ts';
 
 function decoded(id: string, bytes: Uint8Array | undefined): SagaRecord | null {
   if (bytes === undefined) return null;

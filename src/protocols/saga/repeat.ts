@@ -1,8 +1,8 @@
 /** Retries transient failures of the database with backoff, until it closes. */
-import { messageOf, warnOnce, wasInterrupted } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { maySucceed, retrying } from '../../runtime/io/index.js';
-import type { Closing } from './closing.js';
+import { messageOf, warnOnce, wasInterrupted } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { maySucceed, retrying } from '../../runtime/io/index.ts';
+import type { Closing } from './closing.ts';
 
 export function retryDelayMs(failures: number): number {
   return Math.min(limits.sagaRetryMs * 2 ** (failures - 1), limits.sagaRetryMsMax);

@@ -1,7 +1,7 @@
 /** Forwards saga metrics from the client that runs the sagas to a node. */
-import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import type { SagaMeter } from './saga-metrics.js';
+import { assert, harmless, ThemisError } from '../../runtime/base/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import type { SagaMeter } from './saga-metrics.ts';
 
 export type SagaCount =
   | readonly ['called', ...Parameters<SagaMeter['called']>]

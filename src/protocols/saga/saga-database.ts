@@ -1,5 +1,5 @@
 /** The interface that sagas need of their database. */
-import type { StepTransactionOptions } from './definition.js';
+import type { StepTransactionOptions } from './definition.ts';
 
 /** Records of sagas within a transaction. */
 export interface SagaRecords {

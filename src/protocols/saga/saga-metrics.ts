@@ -1,6 +1,6 @@
 /** Metrics of sagas. Labels are outcomes only, because names of sagas and steps are unbounded. */
-import { logLinearBounds, type MetricsArena } from '../../runtime/telemetry/index.js';
-import type { Direction } from './saga-record.js';
+import { logLinearBounds, type MetricsArena } from '../../runtime/telemetry/index.ts';
+import type { Direction } from './saga-record.ts';
 
 export interface SagaMeter {
   /** A function returned, or failed. */

@@ -1,5 +1,5 @@
 /** The durable record of a saga, as JSON: everything that another process needs to resume it. */
-import { bufferOf, checkLosslessJson, invalid, KiB, must } from '../../runtime/base/index.js';
+import { bufferOf, checkLosslessJson, invalid, KiB, must } from '../../runtime/base/index.ts';
 import {
   hasFields,
   isBetween,
@@ -7,8 +7,8 @@ import {
   isJsonOf,
   isListOf,
   isText,
-} from '../../runtime/codec/index.js';
-import { limits } from '../../runtime/config/index.js';
+} from '../../runtime/codec/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 export type Direction = 'running' | 'compensating';
 

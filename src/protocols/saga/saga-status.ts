@@ -1,8 +1,8 @@
 /** The public status of a saga. */
 
-import { ThemisError } from '../../runtime/base/index.js';
-import { isCalled } from './protocol.js';
-import type { SagaDatabase } from './saga-database.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { isCalled } from './protocol.ts';
+import type { SagaDatabase } from './saga-database.ts';
 import {
   decodeRecord,
   isSagaRecord,
@@ -12,8 +12,8 @@ import {
   type SagaRecord,
   type SagaState,
   unreadableText,
-} from './saga-record.js';
-import { RestoredError } from './step-failure.js';
+} from './saga-record.ts';
+import { RestoredError } from './step-failure.ts';
 
 export interface SagaStatus {
   readonly id: string;

@@ -16,22 +16,22 @@ import {
   invalid,
   isThemisError,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
-import { Closing } from './closing.js';
-import { Coordinator, type CoordinatorDeps } from './coordinator.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.ts';
+import { Closing } from './closing.ts';
+import { Coordinator, type CoordinatorDeps } from './coordinator.ts';
 import {
   type CheckedStep,
   checkDistinctKeys,
   checkedSteps,
   checkName,
   type SagaDefinition,
-} from './definition.js';
-import { advance, isCalled, type SagaEvent } from './protocol.js';
-import { readAny, readOpen, writeRecord } from './records.js';
-import { repeat, warnOfResumption } from './repeat.js';
-import type { SagaDatabase, SagaRecords } from './saga-database.js';
+} from './definition.ts';
+import { advance, isCalled, type SagaEvent } from './protocol.ts';
+import { readAny, readOpen, writeRecord } from './records.ts';
+import { repeat, warnOfResumption } from './repeat.ts';
+import type { SagaDatabase, SagaRecords } from './saga-database.ts';
 import {
   decodeRecord,
   endedKey,
@@ -42,8 +42,8 @@ import {
   openKey,
   openPrefix,
   type SagaRecord,
-} from './saga-record.js';
-import { errorOf, openSagas, type SagaStatus, statusOf } from './saga-status.js';
+} from './saga-record.ts';
+import { errorOf, openSagas, type SagaStatus, statusOf } from './saga-status.ts';
 
 export interface SagasDeps<Tx>
   extends Omit<CoordinatorDeps<Tx>, 'closing'>,

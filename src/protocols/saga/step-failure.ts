@@ -1,6 +1,6 @@
 /** Converts the error of a step's function to its stored form, and back. */
-import { messageOf } from '../../runtime/base/index.js';
-import type { ThrownError } from './saga-record.js';
+import { messageOf } from '../../runtime/base/index.ts';
+import type { ThrownError } from './saga-record.ts';
 
 /** Two failures, escaped as JSON, must fit into a record's space for bookkeeping. */
 const errorCharactersMax = 1_000;

@@ -7,17 +7,17 @@
  * call fails, so the callback never sees two versions; an ended attempt has no open cursor.
  */
 
-import { assert, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
-import type { CommitProtocol } from './commit-protocol.js';
-import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
-import type { Reads } from './common/recent-writes.js';
-import type { HeldExpiries } from './common/write-check.js';
-import { ScanStarts } from './scan-starts.js';
-import { TransactionCursor, type TransactionCursorDeps } from './transaction-cursor.js';
-import type { Attempt } from './transactions.js';
-import { copied, type TransactionOperation, WriteSet } from './write-set.js';
+import { assert, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { StoreCursor } from '../../storage/state/index.ts';
+import type { CommitProtocol } from './commit-protocol.ts';
+import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { HeldExpiries } from './common/write-check.ts';
+import { ScanStarts } from './scan-starts.ts';
+import { TransactionCursor, type TransactionCursorDeps } from './transaction-cursor.ts';
+import type { Attempt } from './transactions.ts';
+import { copied, type TransactionOperation, WriteSet } from './write-set.ts';
 
 export interface AttemptDeps {
   readonly protocol: CommitProtocol;

@@ -1,12 +1,12 @@
 /** The interface between the runner and its attempts, whose leaders may be local or remote. */
-import { ThemisError } from '../../runtime/base/index.js';
-import { staysWithShard } from '../../storage/state/index.js';
-import type { AttemptDeps, AttemptShell } from './attempt-shell.js';
-import { nameOf } from './common/key-span.js';
-import type { Reads } from './common/recent-writes.js';
-import type { Attempt } from './transactions.js';
-import type { TurnQueues } from './turn-queues.js';
-import type { TransactionOperation } from './write-set.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { staysWithShard } from '../../storage/state/index.ts';
+import type { AttemptDeps, AttemptShell } from './attempt-shell.ts';
+import { nameOf } from './common/key-span.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { Attempt } from './transactions.ts';
+import type { TurnQueues } from './turn-queues.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 /** The runner's view of an attempt. */
 export interface RunningAttempt extends AttemptShell, Pick<Attempt, 'getNear' | 'query'> {

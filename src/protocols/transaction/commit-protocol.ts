@@ -2,10 +2,10 @@
  * Protocols by which transactions commit over several shards, and the isolation that each gives.
  * A commit within one shard is one entry of its log under each of them.
  */
-import type { CrossShardCommit, ProtocolName } from './common/cross-shard-commit.js';
-import { commitInOneRound } from './coordinator/percolator.js';
-import { commitByMajority } from './coordinator/three-phase.js';
-import { commitOverShards } from './coordinator/two-phase.js';
+import type { CrossShardCommit, ProtocolName } from './common/cross-shard-commit.ts';
+import { commitInOneRound } from './coordinator/percolator.ts';
+import { commitByMajority } from './coordinator/three-phase.ts';
+import { commitOverShards } from './coordinator/two-phase.ts';
 
 /**
  * - `serializable`: everything that the transaction read is unchanged at its commit.

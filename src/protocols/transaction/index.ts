@@ -33,9 +33,9 @@ export {
   type Deadlines,
   endedError,
   writeConflict,
-} from './attempt-shell.js';
-export { versionLost } from './attempts.js';
-export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.js';
+} from './attempt-shell.ts';
+export { versionLost } from './attempts.ts';
+export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.ts';
 export {
   type CommandOperation,
   commandBytesOf,
@@ -43,7 +43,7 @@ export {
   readCommand,
   writeCommand,
   writeCommandOperation,
-} from './common/command-operations.js';
+} from './common/command-operations.ts';
 export {
   allEnded,
   type CommittingShard,
@@ -51,8 +51,8 @@ export {
   isRefused,
   type ProtocolName,
   type StagingShard,
-} from './common/cross-shard-commit.js';
-export { type Claim, KeyLocks, type LockedKeys } from './common/key-locks.js';
+} from './common/cross-shard-commit.ts';
+export { type Claim, KeyLocks, type LockedKeys } from './common/key-locks.ts';
 export {
   isAboveRange,
   isBelowRange,
@@ -66,12 +66,12 @@ export {
   overlaps,
   rangeOf,
   spanOf,
-} from './common/key-span.js';
-export { CommitWaves, weightOf } from './common/long-commit.js';
-export { defineConflicts, defineTransactionMetrics } from './common/metrics.js';
-export { isInOrderedSublevel } from './common/ordered-keys.js';
-export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
-export { isRecordName, receiptKey, recordKeys, transactionOf } from './common/record.js';
+} from './common/key-span.ts';
+export { CommitWaves, weightOf } from './common/long-commit.ts';
+export { defineConflicts, defineTransactionMetrics } from './common/metrics.ts';
+export { isInOrderedSublevel } from './common/ordered-keys.ts';
+export { type Reader, type Reads, RecentWrites } from './common/recent-writes.ts';
+export { isRecordName, receiptKey, recordKeys, transactionOf } from './common/record.ts';
 export {
   listingOf,
   type PartsWanted,
@@ -83,16 +83,16 @@ export {
   type UnfinishedTransactions,
   unfinishedOver,
   unfinishedPageParts,
-} from './common/unfinished-transactions.js';
-export { votingAnswer, votingMessage } from './common/voting-wire.js';
-export type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
-export { commitInOneRound } from './coordinator/percolator.js';
-export { likelyShare, MergedCursor } from './merged-cursor.js';
-export { committedWrites } from './participant/committed-writes.js';
-export { LeaderTurns } from './participant/leader-turns.js';
-export type { PartEnd } from './participant/part-state.js';
-export { Participant } from './participant/participant.js';
-export { RecordedFor } from './participant/recorded-for.js';
+} from './common/unfinished-transactions.ts';
+export { votingAnswer, votingMessage } from './common/voting-wire.ts';
+export type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.ts';
+export { commitInOneRound } from './coordinator/percolator.ts';
+export { likelyShare, MergedCursor } from './merged-cursor.ts';
+export { committedWrites } from './participant/committed-writes.ts';
+export { LeaderTurns } from './participant/leader-turns.ts';
+export type { PartEnd } from './participant/part-state.ts';
+export { Participant } from './participant/participant.ts';
+export { RecordedFor } from './participant/recorded-for.ts';
 export type {
   CommitRequest,
   ShardCommits,
@@ -104,20 +104,20 @@ export type {
   ValueRead,
   VersionedReads,
   VersionRead,
-} from './participant/shard-commits.js';
-export { trackedRead } from './remote-reads.js';
-export type { AttemptCommit, PinnedShard, RemoteShards, ShardLeaders } from './remote-shards.js';
+} from './participant/shard-commits.ts';
+export { trackedRead } from './remote-reads.ts';
+export type { AttemptCommit, PinnedShard, RemoteShards, ShardLeaders } from './remote-shards.ts';
 export {
   commitOnePart,
   lockedKeysOf,
   unchangedCheck,
   withDeadlines,
-} from './remote-validation.js';
-export { ResultGroups } from './result-groups.js';
-export { localAttempts } from './transaction-attempt.js';
-export { TransactionPermits } from './transaction-permits.js';
-export { TransactionRunner } from './transaction-runner.js';
-export type { TransactionShard, TransactionShards } from './transaction-shard.js';
+} from './remote-validation.ts';
+export { ResultGroups } from './result-groups.ts';
+export { localAttempts } from './transaction-attempt.ts';
+export { TransactionPermits } from './transaction-permits.ts';
+export { TransactionRunner } from './transaction-runner.ts';
+export type { TransactionShard, TransactionShards } from './transaction-shard.ts';
 export {
   type Attempt,
   defaultBudget,
@@ -128,7 +128,7 @@ export {
   type Transactions,
   type TransactionWork,
   withCommit,
-} from './transactions.js';
-export type { TurnQueues } from './turn-queues.js';
-export { versionedAttempts } from './versioned-attempt.js';
-export type { TransactionOperation } from './write-set.js';
+} from './transactions.ts';
+export type { TurnQueues } from './turn-queues.ts';
+export { versionedAttempts } from './versioned-attempt.ts';
+export type { TransactionOperation } from './write-set.ts';

@@ -7,8 +7,8 @@
  * place: a general attempt takes over its version, reads and writes, and gets all further calls.
  * The callback does not notice that. The runner also upgrades an attempt that outlasts its tick.
  */
-import { assert, type KeyRange } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert, type KeyRange } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type EntryVisitor,
   far,
@@ -16,13 +16,13 @@ import {
   hashBytes,
   type StateQuery,
   type StoreCursor,
-} from '../../storage/state/index.js';
-import { endedError } from './attempt-shell.js';
-import type { LeanRead, RunningAttempt } from './attempts.js';
-import type { Reads } from './common/recent-writes.js';
-import type { OnVersion } from './common/write-check.js';
-import type { Attempt } from './transactions.js';
-import { bytesOf, copied, type TransactionOperation } from './write-set.js';
+} from '../../storage/state/index.ts';
+import { endedError } from './attempt-shell.ts';
+import type { LeanRead, RunningAttempt } from './attempts.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { OnVersion } from './common/write-check.ts';
+import type { Attempt } from './transactions.ts';
+import { bytesOf, copied, type TransactionOperation } from './write-set.ts';
 
 /** The store of a plain database, as lean attempts read it. `hash` is `hashBytes` of the key. */
 export interface LeanShard {

@@ -11,18 +11,18 @@
  * the running callback as its first attempt, and does everything else: the timeout, the commit and
  * the retries. The upgrade itself does not run the callback again.
  */
-import { assert, Deferred, must } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import type { RunningAttempt } from './attempts.js';
-import { LeanAttempt, type LeanOwner, type LeanShard } from './lean-attempt.js';
-import type { ResultReceiver } from './result-groups.js';
+import { assert, Deferred, must } from '../../runtime/base/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import type { RunningAttempt } from './attempts.ts';
+import { LeanAttempt, type LeanOwner, type LeanShard } from './lean-attempt.ts';
+import type { ResultReceiver } from './result-groups.ts';
 import type {
   LeanWork,
   OutcomeReceiver,
   TransactionBudget,
   TransactionWork,
-} from './transactions.js';
-import type { TransactionOperation } from './write-set.js';
+} from './transactions.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 /** The services of a plain store. */
 export interface LeanStore {

@@ -1,14 +1,14 @@
 /** A cross-shard transaction's part in a local shard: passes the coordinator's calls to it. */
 
-import type { CommittingShard } from './common/cross-shard-commit.js';
-import type { LockedKeys } from './common/key-locks.js';
-import { nameOf } from './common/key-span.js';
-import type { Reads } from './common/recent-writes.js';
-import type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
-import type { WriteCheck } from './common/write-check.js';
-import type { ShardReads } from './shard-reads.js';
-import type { SeveralShards, TransactionShard } from './transaction-shard.js';
-import type { TransactionOperation } from './write-set.js';
+import type { CommittingShard } from './common/cross-shard-commit.ts';
+import type { LockedKeys } from './common/key-locks.ts';
+import { nameOf } from './common/key-span.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { VotingAnswer, VotingMessage } from './common/voting-messages.ts';
+import type { WriteCheck } from './common/write-check.ts';
+import type { ShardReads } from './shard-reads.ts';
+import type { SeveralShards, TransactionShard } from './transaction-shard.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 /** Shared by all parts of one commit. */
 export interface LocalPartDeps {

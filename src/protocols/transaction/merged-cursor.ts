@@ -1,12 +1,12 @@
 /** A cursor over several shards, in the order of keys. Each shard is read at one version. */
-import { assert, compareBytes } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert, compareBytes } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   bytesOfEntry,
   type StoreCursor,
   type StoreEntry,
   skipOf,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 
 interface Source {
   readonly cursor: StoreCursor;

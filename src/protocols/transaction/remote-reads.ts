@@ -10,12 +10,12 @@
  *
  * Invariant: all values of an answer are those of its version, with expiry judged at one time.
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { nameOf, rangeOf } from './common/key-span.js';
-import type { TrackedRead, TrackRequest } from './participant/shard-commits.js';
-import { readConflict } from './remote-validation.js';
-import type { TransactionShard } from './transaction-shard.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { nameOf, rangeOf } from './common/key-span.ts';
+import type { TrackedRead, TrackRequest } from './participant/shard-commits.ts';
+import { readConflict } from './remote-validation.ts';
+import type { TransactionShard } from './transaction-shard.ts';
 
 /** `currentShard` throws if this replica does not lead, or if a split has moved slots away. */
 export async function trackedRead(

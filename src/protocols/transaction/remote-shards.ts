@@ -2,19 +2,19 @@
  * The leaders of a store's shards, as a transaction in another process calls them: the nodes of a
  * cluster, or the process that has a folder open. See versioned-attempt.ts.
  */
-import type { KeyRange } from '../../runtime/base/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
-import type { Deadlines } from './attempt-shell.js';
-import type { LeaderTurn } from './attempts.js';
-import type { ProtocolName } from './common/cross-shard-commit.js';
-import type { Reads } from './common/recent-writes.js';
-import type { OnVersion } from './common/write-check.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import type { StoreCursor } from '../../storage/state/index.ts';
+import type { Deadlines } from './attempt-shell.ts';
+import type { LeaderTurn } from './attempts.ts';
+import type { ProtocolName } from './common/cross-shard-commit.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { OnVersion } from './common/write-check.ts';
 import type {
   ShardPart,
   TrackedRead,
   TrackRequest,
   VersionedReads,
-} from './participant/shard-commits.js';
+} from './participant/shard-commits.ts';
 
 /** A transaction whose callback has ended. */
 export interface AttemptCommit {

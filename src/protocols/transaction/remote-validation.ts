@@ -5,16 +5,16 @@
  *
  * Every check throws THEMIS_TRANSACTION_CONFLICT, so that the transaction runs again.
  */
-import { must, ThemisError } from '../../runtime/base/index.js';
-import { commitProtocols } from './commit-protocol.js';
-import type { LockedKeys } from './common/key-locks.js';
-import { nameOf } from './common/key-span.js';
-import type { WriteCheck } from './common/write-check.js';
-import { unwritten } from './local-part.js';
-import type { ShardPart, VersionedReads } from './participant/shard-commits.js';
-import type { AttemptCommit } from './remote-shards.js';
-import type { TransactionShard } from './transaction-shard.js';
-import type { TransactionOperation } from './write-set.js';
+import { must, ThemisError } from '../../runtime/base/index.ts';
+import { commitProtocols } from './commit-protocol.ts';
+import type { LockedKeys } from './common/key-locks.ts';
+import { nameOf } from './common/key-span.ts';
+import type { WriteCheck } from './common/write-check.ts';
+import { unwritten } from './local-part.ts';
+import type { ShardPart, VersionedReads } from './participant/shard-commits.ts';
+import type { AttemptCommit } from './remote-shards.ts';
+import type { TransactionShard } from './transaction-shard.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 const noReads = { keys: [], spans: [] };
 

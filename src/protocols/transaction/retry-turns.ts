@@ -21,16 +21,16 @@
  * - In a range of short-lived values, a value expires during each attempt. Two attempts show that.
  *   The third takes a turn that delays the expiries in its ranges (participant/leader-turns.ts).
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { AttemptDeps } from './attempt-shell.js';
-import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
-import { joined, type KeySpan } from './common/key-span.js';
-import { withOrderKeys } from './common/ordered-keys.js';
-import type { Reads } from './common/recent-writes.js';
-import type { TransactionPermits } from './transaction-permits.js';
-import { TurnQueues } from './turn-queues.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { AttemptDeps } from './attempt-shell.ts';
+import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.ts';
+import { joined, type KeySpan } from './common/key-span.ts';
+import { withOrderKeys } from './common/ordered-keys.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { TransactionPermits } from './transaction-permits.ts';
+import { TurnQueues } from './turn-queues.ts';
 
 /** The local turn of one attempt, together with its turns at the leaders. */
 export interface Turn extends Pick<AttemptDeps, 'shardsBefore' | 'tickets' | 'heldRanges'> {

@@ -1,8 +1,8 @@
 /** Runs the callbacks of transactions, each with a timeout. */
-import { printableText, ShortLivedSet, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import type { RunningAttempt } from './attempts.js';
+import { printableText, ShortLivedSet, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import type { RunningAttempt } from './attempts.ts';
 
 export class RunningCallbacks {
   readonly #timers: Timers;

@@ -2,8 +2,8 @@
  * Lets the scans of an attempt begin after the keys that it has deleted. Without that, taking the
  * first key of a range n times would step over n² deleted keys.
  */
-import { assert, evictOldest, type KeyRange } from '../../runtime/base/index.js';
-import { isAboveRange, isBelowRange, nameOf } from './common/key-span.js';
+import { assert, evictOldest, type KeyRange } from '../../runtime/base/index.ts';
+import { isAboveRange, isBelowRange, nameOf } from './common/key-span.ts';
 
 export interface ScanStart {
   /** The key at which the scan may begin; null for the start of its range. */

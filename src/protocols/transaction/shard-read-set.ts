@@ -1,7 +1,7 @@
 /** An attempt's reads of one shard behind a connection, all of one version of it. */
-import type { KeySpan } from './common/key-span.js';
-import type { Reads } from './common/recent-writes.js';
-import type { TrackedPoint, TrackedRead, VersionedReads } from './participant/shard-commits.js';
+import type { KeySpan } from './common/key-span.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { TrackedPoint, TrackedRead, VersionedReads } from './participant/shard-commits.ts';
 
 /**
  * Invariant: all reads are of one ballot and valid at one version; `add` reports a read that is

@@ -2,9 +2,9 @@
  * An attempt's reads of one shard. All of them are at the version that was newest when the attempt
  * first used the shard. A later write to a key or range that was read is a conflict.
  */
-import type { KeySpan } from './common/key-span.js';
-import type { Reader, Reads } from './common/recent-writes.js';
-import type { TransactionShard } from './transaction-shard.js';
+import type { KeySpan } from './common/key-span.ts';
+import type { Reader, Reads } from './common/recent-writes.ts';
+import type { TransactionShard } from './transaction-shard.ts';
 
 export class ShardReads implements Reads {
   readonly number: number;

@@ -7,8 +7,8 @@
  * - Each run is more than twice as long as the next newer run.
  */
 
-import { assert, type KeyRange, lowerBound } from '../../runtime/base/index.js';
-import { isAboveRange, isBelowRange, isInRange } from './common/key-span.js';
+import { assert, type KeyRange, lowerBound } from '../../runtime/base/index.ts';
+import { isAboveRange, isBelowRange, isInRange } from './common/key-span.ts';
 
 /** A write as the transaction's own cursors see it. */
 export interface OwnEntry {

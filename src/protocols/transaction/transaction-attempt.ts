@@ -15,16 +15,16 @@ import {
   must,
   readInHalves,
   type ThemisError,
-} from '../../runtime/base/index.js';
-import { queueMicrotask } from '../../runtime/io/index.js';
+} from '../../runtime/base/index.ts';
+import { queueMicrotask } from '../../runtime/io/index.ts';
 import {
   type EntryVisitor,
   far,
   type QueryAnswer,
   type StateQuery,
   type StoreCursor,
-} from '../../storage/state/index.js';
-import { type AttemptDeps, AttemptShell, noDeadlines, writeConflict } from './attempt-shell.js';
+} from '../../storage/state/index.ts';
+import { type AttemptDeps, AttemptShell, noDeadlines, writeConflict } from './attempt-shell.ts';
 import {
   type Attempts,
   type LeanRead,
@@ -32,17 +32,17 @@ import {
   type RunningAttempt,
   writesByShard,
   writtenKeys,
-} from './attempts.js';
-import { allEnded, isRefused } from './common/cross-shard-commit.js';
-import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
-import { weightOf } from './common/long-commit.js';
-import type { Reads } from './common/recent-writes.js';
-import type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
-import { LocalPart } from './local-part.js';
-import { MergedCursor } from './merged-cursor.js';
-import { ShardReads } from './shard-reads.js';
-import type { TransactionShard, TransactionShards } from './transaction-shard.js';
-import type { TransactionOperation } from './write-set.js';
+} from './attempts.ts';
+import { allEnded, isRefused } from './common/cross-shard-commit.ts';
+import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.ts';
+import { weightOf } from './common/long-commit.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.ts';
+import { LocalPart } from './local-part.ts';
+import { MergedCursor } from './merged-cursor.ts';
+import { ShardReads } from './shard-reads.ts';
+import type { TransactionShard, TransactionShards } from './transaction-shard.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 /** The shard number in a store with one shard. */
 const onlyShard = 0;

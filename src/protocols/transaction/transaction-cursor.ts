@@ -6,18 +6,18 @@
  * insert is a conflict.
  */
 
-import { assert, type KeyRange, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert, type KeyRange, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   bytesOfEntry,
   type StoreCursor,
   type StoreEntry,
   skipByReading,
   skipOf,
-} from '../../storage/state/index.js';
-import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
-import type { ScanStart } from './scan-starts.js';
-import type { OwnCursor } from './sorted-writes.js';
+} from '../../storage/state/index.ts';
+import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.ts';
+import type { ScanStart } from './scan-starts.ts';
+import type { OwnCursor } from './sorted-writes.ts';
 
 export interface TransactionCursorDeps {
   /** Throws when the transaction has ended. */

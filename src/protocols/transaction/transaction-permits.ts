@@ -1,6 +1,6 @@
 /** The semaphore that bounds how many transactions of a runner run at once. */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 type PermitQueue = Set<() => void>;
 

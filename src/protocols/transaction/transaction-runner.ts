@@ -11,18 +11,18 @@
  * In a plain store the first attempt begins *lean*, outside of that loop (lean-transactions.ts). If
  * it is upgraded, the loop takes it over at step 2.
  */
-import { assert, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import type { Attempts, RunningAttempt } from './attempts.js';
-import { type CommitProtocol, commitProtocols, defaultProtocol } from './commit-protocol.js';
-import { type LeanStore, LeanTransactions, type UpgradedRun } from './lean-transactions.js';
-import type { ResultGroups, ResultReceiver } from './result-groups.js';
-import { noTurn, Retry, RetryTurns, type Turn } from './retry-turns.js';
-import { RunningCallbacks } from './running-callbacks.js';
-import { TransactionPermits } from './transaction-permits.js';
-import type { LeanWork, TransactionBudget, Transactions, TransactionWork } from './transactions.js';
-import type { TurnQueues } from './turn-queues.js';
+import { assert, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import type { Attempts, RunningAttempt } from './attempts.ts';
+import { type CommitProtocol, commitProtocols, defaultProtocol } from './commit-protocol.ts';
+import { type LeanStore, LeanTransactions, type UpgradedRun } from './lean-transactions.ts';
+import type { ResultGroups, ResultReceiver } from './result-groups.ts';
+import { noTurn, Retry, RetryTurns, type Turn } from './retry-turns.ts';
+import { RunningCallbacks } from './running-callbacks.ts';
+import { TransactionPermits } from './transaction-permits.ts';
+import type { LeanWork, TransactionBudget, Transactions, TransactionWork } from './transactions.ts';
+import type { TurnQueues } from './turn-queues.ts';
 
 export interface TransactionRunnerDeps {
   readonly attempts: Attempts;

@@ -1,21 +1,21 @@
 /** The interface that transactions need from the stores of shards. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
 import type {
   EntryVisitor,
   far,
   HasExpired,
   StateQuery,
   StoreCursor,
-} from '../../storage/state/index.js';
-import type { KeyLocks } from './common/key-locks.js';
-import type { Reader, RecentWrites } from './common/recent-writes.js';
-import type { HeldExpiries, WriteCheck } from './common/write-check.js';
-import type { LeaderTurns } from './participant/leader-turns.js';
-import type { Participant } from './participant/participant.js';
-import type { RecordedFor } from './participant/recorded-for.js';
-import type { TransactionPeer } from './participant/shard-commits.js';
-import type { TransactionOperation } from './write-set.js';
+} from '../../storage/state/index.ts';
+import type { KeyLocks } from './common/key-locks.ts';
+import type { Reader, RecentWrites } from './common/recent-writes.ts';
+import type { HeldExpiries, WriteCheck } from './common/write-check.ts';
+import type { LeaderTurns } from './participant/leader-turns.ts';
+import type { Participant } from './participant/participant.ts';
+import type { RecordedFor } from './participant/recorded-for.ts';
+import type { TransactionPeer } from './participant/shard-commits.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 /** The store of one shard, at the replica that leads it. */
 export interface TransactionShard {

@@ -1,12 +1,12 @@
 /** The interface of transactions, for callers in this process and behind a connection. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { EntryVisitor, far, StateQuery, StoreCursor } from '../../storage/state/index.js';
-import type { ProtocolName } from './common/cross-shard-commit.js';
-import type { Reads } from './common/recent-writes.js';
-import type { OnVersion } from './common/write-check.js';
-import type { TransactionOperation } from './write-set.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { EntryVisitor, far, StateQuery, StoreCursor } from '../../storage/state/index.ts';
+import type { ProtocolName } from './common/cross-shard-commit.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { OnVersion } from './common/write-check.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 /** One run of a transaction's callback, with its reads and its buffered writes. */
 export interface Attempt {

@@ -1,8 +1,8 @@
 /** The queues of local turns, one for each key: see retry-turns.ts. */
-import { Deferred } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import { nameOf } from './common/key-span.js';
+import { Deferred } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import { nameOf } from './common/key-span.ts';
 
 type Keyed = readonly { readonly key: Uint8Array }[];
 

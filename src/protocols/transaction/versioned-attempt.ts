@@ -31,26 +31,26 @@ import {
   readInHalves,
   SerialQueue,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { readBy, type StoreCursor } from '../../storage/state/index.js';
-import { shownVersion } from '../metadata/index.js';
-import { type AttemptDeps, AttemptShell, type Deadlines, writeConflict } from './attempt-shell.js';
+} from '../../runtime/base/index.ts';
+import { readBy, type StoreCursor } from '../../storage/state/index.ts';
+import { shownVersion } from '../metadata/index.ts';
+import { type AttemptDeps, AttemptShell, type Deadlines, writeConflict } from './attempt-shell.ts';
 import {
   type Attempts,
   noSingleVersion,
   type RunningAttempt,
   writesByShard,
   writtenKeys,
-} from './attempts.js';
-import { isRefused } from './common/cross-shard-commit.js';
-import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
-import type { Reads } from './common/recent-writes.js';
-import type { OnVersion } from './common/write-check.js';
-import { MergedCursor } from './merged-cursor.js';
-import type { ValueRead, VersionedReads } from './participant/shard-commits.js';
-import type { AttemptCommit, PinnedShard, RemoteShards } from './remote-shards.js';
-import { ShardReadSet } from './shard-read-set.js';
-import type { TransactionOperation } from './write-set.js';
+} from './attempts.ts';
+import { isRefused } from './common/cross-shard-commit.ts';
+import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.ts';
+import type { Reads } from './common/recent-writes.ts';
+import type { OnVersion } from './common/write-check.ts';
+import { MergedCursor } from './merged-cursor.ts';
+import type { ValueRead, VersionedReads } from './participant/shard-commits.ts';
+import type { AttemptCommit, PinnedShard, RemoteShards } from './remote-shards.ts';
+import { ShardReadSet } from './shard-read-set.ts';
+import type { TransactionOperation } from './write-set.ts';
 
 /** A read, with one call to each shard in `keys`. */
 interface ShardsRead {

@@ -1,9 +1,9 @@
 /** Writes of a transaction: the last operation on each key. */
 
-import { assert, copiedPart, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { nameOf } from './common/key-span.js';
-import { type OwnCursor, SortedWrites } from './sorted-writes.js';
+import { assert, copiedPart, type KeyRange, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { nameOf } from './common/key-span.ts';
+import { type OwnCursor, SortedWrites } from './sorted-writes.ts';
 
 export type TransactionOperation =
   | {

@@ -1,7 +1,7 @@
 /** Judges from the recent calls whether background work has to yield. It needs no timer. */
-import { limits } from '../config/index.js';
-import type { Clock } from '../io/index.js';
-import type { CallBursts } from './step-meter.js';
+import { limits } from '../config/index.ts';
+import type { Clock } from '../io/index.ts';
+import type { CallBursts } from './step-meter.ts';
 
 export type LoadLevel = 'idle' | 'busy' | 'slow';
 

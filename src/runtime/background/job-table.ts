@@ -1,5 +1,5 @@
 /** The policy of the scheduler. docs/internals/BACKGROUND.md says what each job does. */
-import { limits } from '../config/index.js';
+import { limits } from '../config/index.ts';
 
 /** `urgent`: repairs, and an operator's requests. `needed`: work that writes cause. */
 export type JobPriority = 'urgent' | 'needed' | 'routine';

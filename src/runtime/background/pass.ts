@@ -1,10 +1,10 @@
 /** One pass of a job, as its code sees the scheduler. Between steps it holds no resource. */
-import { ThemisError } from '../base/index.js';
-import type { Clock } from '../io/index.js';
-import { type BackgroundJob, backgroundJobs, type JobPriority } from './job-table.js';
-import type { RateLimit } from './rate-limit.js';
-import { type ReportWork, unmetered, type WorkMeter } from './step-meter.js';
-import type { ThreadThrottle } from './thread-throttle.js';
+import { ThemisError } from '../base/index.ts';
+import type { Clock } from '../io/index.ts';
+import { type BackgroundJob, backgroundJobs, type JobPriority } from './job-table.ts';
+import type { RateLimit } from './rate-limit.ts';
+import { type ReportWork, unmetered, type WorkMeter } from './step-meter.ts';
+import type { ThreadThrottle } from './thread-throttle.ts';
 
 export interface PassOptions {
   /** Holds at every load, and also after the deadline. */

@@ -15,19 +15,19 @@
  * rate begin in the order of their arrival; without work there is no timer; all
  * decisions follow from the injected clock and timers, so a seed repeats them.
  */
-import { limits } from '../config/index.js';
-import { atEndOfTick, queueMicrotask, type Runtime, type TimerHandle } from '../io/index.js';
-import { familyOf, type MetricFamily } from '../telemetry/index.js';
-import { ForegroundLoad } from './foreground-load.js';
-import { type BackgroundJob, backgroundJobs, type JobPriority, jobShares } from './job-table.js';
-import { type AdmittedStep, BackgroundPass, type PassOptions, type StepGate } from './pass.js';
-import { CallBursts, StepMeter } from './step-meter.js';
+import { limits } from '../config/index.ts';
+import { atEndOfTick, queueMicrotask, type Runtime, type TimerHandle } from '../io/index.ts';
+import { familyOf, type MetricFamily } from '../telemetry/index.ts';
+import { ForegroundLoad } from './foreground-load.ts';
+import { type BackgroundJob, backgroundJobs, type JobPriority, jobShares } from './job-table.ts';
+import { type AdmittedStep, BackgroundPass, type PassOptions, type StepGate } from './pass.ts';
+import { CallBursts, StepMeter } from './step-meter.ts';
 import {
   createThrottle,
   setThrottle,
   type ThreadThrottle,
   takeWorkedMs,
-} from './thread-throttle.js';
+} from './thread-throttle.ts';
 
 interface WaitingStep {
   readonly pass: BackgroundPass;

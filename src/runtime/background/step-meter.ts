@@ -9,9 +9,9 @@
  * Invariant: time is deducted only if it is known to belong to others. A wait for a disk or a peer
  * is charged, and so is a part of the event loop that no burst covers.
  */
-import { limits } from '../config/index.js';
-import type { Clock } from '../io/index.js';
-import type { JobPolicy } from './job-table.js';
+import { limits } from '../config/index.ts';
+import type { Clock } from '../io/index.ts';
+import type { JobPolicy } from './job-table.ts';
 
 /** Receives the time for which a thread ran a task, in milliseconds. */
 export type ReportWork = (workedMs: number) => void;

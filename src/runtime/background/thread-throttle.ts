@@ -2,8 +2,8 @@
  * Applies a job's share to a task in another thread that cannot be cut into short tasks. The
  * scheduler keeps the share current in shared memory, and the thread rests between its pieces.
  */
-import { limits } from '../config/index.js';
-import { nodeClock } from '../io/index.js';
+import { limits } from '../config/index.ts';
+import { nodeClock } from '../io/index.ts';
 
 /** Plain data, sent between threads. Null where tasks run on the event loop, and must not rest. */
 export type ThreadThrottle = Int32Array | null;

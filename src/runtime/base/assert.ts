@@ -3,8 +3,8 @@
  * does not rely on its catcher: it is also a warning of the process, and fails the simulator.
  */
 import { channel } from 'node:diagnostics_channel';
-import { ThemisError } from './errors.js';
-import { withoutSecrets } from './secrets.js';
+import { ThemisError } from './errors.ts';
+import { withoutSecrets } from './secrets.ts';
 
 /** Gets the error of every failed assertion, before it is thrown. */
 export const failedAssertions = channel('themis:assertion');

@@ -4,8 +4,8 @@
  *
  * Integers are assembled from bytes: creating a DataView costs as much as reading a whole message.
  */
-import { bufferOf } from './bytes.js';
-import { isThemisError, ThemisError } from './errors.js';
+import { bufferOf } from './bytes.ts';
+import { isThemisError, ThemisError } from './errors.ts';
 
 /** Views have the type of the source: a reader over a Buffer returns Buffers. */
 export class ByteReader<Bytes extends Uint8Array = Uint8Array> {

@@ -1,5 +1,5 @@
 /** Little-endian integers in byte arrays, and bytewise comparison. */
-import { invalid } from './errors.js';
+import { invalid } from './errors.ts';
 
 /** Reads an unsigned 64-bit integer; exact up to 2^53 - 1, which every Themis counter stays below. */
 export function readU64(view: DataView, offset: number): number {

@@ -4,7 +4,7 @@
  * codes are abstract-level's own, kept where Level already has one.
  */
 import { constants } from 'node:os';
-import { withoutSecrets } from './secrets.js';
+import { withoutSecrets } from './secrets.ts';
 
 /** Names of gRPC's status codes: how an error appears to generic gRPC clients. */
 export type StatusName =

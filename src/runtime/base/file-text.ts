@@ -1,5 +1,5 @@
 /** Decodes text files from editors and shells, which may add a byte-order mark or write UTF-16. */
-import { ThemisError } from './errors.js';
+import { ThemisError } from './errors.ts';
 
 /** UTF-8, or UTF-16 with its mark as PowerShell writes it. Throws THEMIS_USAGE for other bytes. */
 export function decodeFileText(bytes: Uint8Array): string {

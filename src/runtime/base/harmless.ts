@@ -1,6 +1,6 @@
 /** The one way to drop a rejection. */
-import { defect } from './assert.js';
-import { isThemisError, messageOf } from './errors.js';
+import { defect } from './assert.ts';
+import { isThemisError, messageOf } from './errors.ts';
 
 /**
  * The handler for a rejection that cannot matter, for the given reason. A defect always matters, so

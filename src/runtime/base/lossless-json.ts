@@ -1,6 +1,6 @@
 /** JSON that refuses the values which `JSON.stringify` turns into `{}` or `null`. */
 import { inspect, types } from 'node:util';
-import { invalid } from './errors.js';
+import { invalid } from './errors.ts';
 
 /** Throws THEMIS_CONFIG_INVALID if `text`, the JSON of `data`, lacks content. `who` begins the message. */
 export function checkLosslessJson(who: string, data: unknown, text: string): void {

@@ -1,6 +1,6 @@
 /** Keeps secrets out of paths, which the system's errors repeat and which become names of folders. */
-import { invalid } from './errors.js';
-import { withoutSecrets } from './secrets.js';
+import { invalid } from './errors.ts';
+import { withoutSecrets } from './secrets.ts';
 
 /** Throws THEMIS_CONFIG_INVALID. Values of a wrong type are left to the caller's validation. */
 export function refuseSecretAsPath(path: unknown): void {

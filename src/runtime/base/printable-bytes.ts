@@ -3,7 +3,7 @@
  * printable UTF-8; so every key can be shown, typed and sent back.
  */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf } from './bytes.js';
+import { bufferOf } from './bytes.ts';
 
 /** Controls, and characters that are invisible or reorder their neighbours. */
 const hiddenInKeys = /[\\\p{C}\p{Zl}\p{Zp}]/gu;

@@ -1,5 +1,5 @@
 /** Small tools for promises: settling from outside, waiting, queueing, bounded concurrency. */
-import { ThemisError } from './errors.js';
+import { ThemisError } from './errors.ts';
 
 const ignore = (): void => undefined;
 

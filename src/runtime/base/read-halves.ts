@@ -1,5 +1,5 @@
 /** Splits a read of several keys whose values exceed one answer. */
-import { isThemisError } from './errors.js';
+import { isThemisError } from './errors.ts';
 
 /** `readLong` gets a single key that still fails with THEMIS_VALUE_TOO_LARGE. */
 export async function readInHalves<Key, Value>(

@@ -4,8 +4,8 @@
  * for such a value. A field whose own name begins with `$` gets another one in front.
  */
 import { types } from 'node:util';
-import { bufferOf, isBytes } from './bytes.js';
-import { invalid } from './errors.js';
+import { bufferOf, isBytes } from './bytes.ts';
+import { invalid } from './errors.ts';
 
 /** The argument for `JSON.stringify`. */
 export function toTagged(value: unknown): unknown {

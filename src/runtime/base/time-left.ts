@@ -3,7 +3,7 @@
  * both halves of its window must show about the same rate, and the job must have been observed for
  * a hundredth of the result.
  */
-import { must } from './assert.js';
+import { must } from './assert.ts';
 
 interface WorkLeft {
   readonly atMs: number;

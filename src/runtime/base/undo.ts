@@ -1,4 +1,4 @@
-import { harmless } from './harmless.js';
+import { harmless } from './harmless.ts';
 
 /** Cleanup steps, run newest first: when an open fails halfway, and when a store shuts down. */
 export class Undo {

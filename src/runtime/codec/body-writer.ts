@@ -1,5 +1,5 @@
 /** Writes numbers and bytes in sequence, into memory that grows. */
-import { bufferOf } from '../base/index.js';
+import { bufferOf } from '../base/index.ts';
 
 /** Longest varint. */
 const varintBytesMax = 10;

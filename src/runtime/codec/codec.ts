@@ -3,8 +3,8 @@
  * copies.
  */
 
-import { ByteReader } from '../base/index.js';
-import type { BodyWriter } from './body-writer.js';
+import { ByteReader } from '../base/index.ts';
+import type { BodyWriter } from './body-writer.ts';
 
 /** `Written` may be wider than the type that is read, such as a readonly list. */
 export interface Codec<T, Written = T> {

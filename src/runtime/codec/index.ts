@@ -8,7 +8,7 @@
  * May import: base.
  */
 
-export { BodyWriter, bodyOf, jsonBody } from './body-writer.js';
+export { BodyWriter, bodyOf, jsonBody } from './body-writer.ts';
 export {
   allOf,
   type BodyReader,
@@ -26,5 +26,5 @@ export {
   text,
   varint,
   varintOrNull,
-} from './codec.js';
-export { hasFields, isBetween, isCount, isJsonOf, isListOf, isOptional, isText } from './shape.js';
+} from './codec.ts';
+export { hasFields, isBetween, isCount, isJsonOf, isListOf, isOptional, isText } from './shape.ts';

@@ -1,5 +1,5 @@
 /** Checks of JSON that another process has written. Unknown fields pass: releases add some. */
-import { bufferOf } from '../base/index.js';
+import { bufferOf } from '../base/index.ts';
 
 export type Shape = (value: unknown) => boolean;
 

@@ -1,6 +1,6 @@
 /** Bounds of the archive. */
-import { GiB, KiB, MiB } from '../base/index.js';
-import { shareOfMemory } from './memory.js';
+import { GiB, KiB, MiB } from '../base/index.ts';
+import { shareOfMemory } from './memory.ts';
 
 /** Interval between two moments that can be restored. */
 export const archiveCutMs = 1_000;

@@ -1,7 +1,7 @@
 /** Where an archive is: a folder, or a bucket that the AWS_ variables lead to. */
 import { resolve } from 'node:path';
-import { invalid } from '../base/index.js';
-import { proxyFor, type Variables } from './proxy-variables.js';
+import { invalid } from '../base/index.ts';
+import { proxyFor, type Variables } from './proxy-variables.ts';
 
 export interface BucketKeys {
   readonly accessKeyId: string;

@@ -1,5 +1,5 @@
 /** Bounds of the scheduler of background work. runtime/background/job-table.ts has its policy. */
-import { KiB, MiB } from '../base/index.js';
+import { KiB, MiB } from '../base/index.ts';
 
 /** The work between two rests that a job aims at. */
 export const backgroundStepMs = 1;

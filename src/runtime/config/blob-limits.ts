@@ -1,7 +1,7 @@
 /** Bounds of large values: coding, devices, repair, scrub and streams. */
-import { assert, GiB, KiB, MiB } from '../base/index.js';
-import { shareOfMemory } from './memory.js';
-import { blockBytes, valueBytesMax } from './store-limits.js';
+import { assert, GiB, KiB, MiB } from '../base/index.ts';
+import { shareOfMemory } from './memory.ts';
+import { blockBytes, valueBytesMax } from './store-limits.ts';
 
 /** Largest slab of memory for coding. Offsets in it are 32-bit. */
 export const slabBytesMax = 1 * GiB;

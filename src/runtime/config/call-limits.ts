@@ -1,5 +1,5 @@
 /** Bounds of calls to other processes: retries, breakers, overload, discovery. */
-import { KiB, MiB } from '../base/index.js';
+import { KiB, MiB } from '../base/index.ts';
 
 /** Retries of a read that any of several nodes can answer. */
 export const retriesMax = 3;

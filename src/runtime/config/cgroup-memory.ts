@@ -3,7 +3,7 @@
  * systemd. `process.constrainedMemory` reads only the process's own group.
  */
 import { readFileSync } from 'node:fs';
-import { codeOf } from '../base/index.js';
+import { codeOf } from '../base/index.ts';
 
 const unified = { root: '/sys/fs/cgroup', files: ['memory.max', 'memory.high'] };
 const legacy = { root: '/sys/fs/cgroup/memory', files: ['memory.limit_in_bytes'] };

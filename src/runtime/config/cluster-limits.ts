@@ -1,6 +1,6 @@
 /** Bounds of clusters: messages, membership, journals and elections. */
-import { assert, KiB, MiB } from '../base/index.js';
-import { batchBytesMax, commandBytesMax, snapshotChunkBytes } from './store-limits.js';
+import { assert, KiB, MiB } from '../base/index.ts';
+import { batchBytesMax, commandBytesMax, snapshotChunkBytes } from './store-limits.ts';
 
 /** Longest message between nodes, in bytes. */
 export const messageBytesMax = 20 * MiB;

@@ -1,5 +1,5 @@
 /** Bounds of the large values of clusters; part of `limits`. */
-import { MiB } from '../base/index.js';
+import { MiB } from '../base/index.ts';
 
 /** Longest value that a cluster stores in its log; longer ones go to the nodes as fragments. */
 export const clusterInlineBytesMax = 1 * MiB;

@@ -1,5 +1,5 @@
 /** Bounds of the comparison of a group's replicas. */
-import { KiB, MiB } from '../base/index.js';
+import { KiB, MiB } from '../base/index.ts';
 
 /** Time between the starts of two passes. The hour that is left of a day is for restarts. */
 export const comparisonIntervalMs = 23 * 3_600_000;

@@ -1,5 +1,5 @@
 /** Bounds of `themis console`. */
-import { KiB } from '../base/index.js';
+import { KiB } from '../base/index.ts';
 
 /** The newest events that the page receives. */
 export const consoleEventsMax = 500;

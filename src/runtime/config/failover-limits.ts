@@ -1,5 +1,5 @@
 /** Bounds of failover: slow disks, fences, and powering nodes off. */
-import { KiB } from '../base/index.js';
+import { KiB } from '../base/index.ts';
 
 /** A write of the log is slow from this duration on, in milliseconds. */
 export const slowWriteMs = 100;

@@ -1,5 +1,5 @@
 /** Bounds of events, of the verdict and of the admin API. */
-import { MiB } from '../base/index.js';
+import { MiB } from '../base/index.ts';
 
 /** Events that a node or an embedded store keeps. */
 export const eventsKeptMax = 1_000;

@@ -11,15 +11,15 @@ export {
   type BucketLocation,
   isRegion,
   isUrl,
-} from './archive-location.js';
-export { type BalancerName, balancerNames } from './balancer-names.js';
-export { injectedTableSizes, searchPath } from './environment.js';
-export * as limits from './limits.js';
-export { memoryBytes } from './memory.js';
-export { type MemoryPlan, planMemory } from './memory-plan.js';
-export { nearestWord } from './nearest.js';
-export { checkReplicasObjective, defaultObjectives, type Objectives } from './objectives-option.js';
-export { type Option, optionTable, rangeText, sizeText } from './option-table.js';
+} from './archive-location.ts';
+export { type BalancerName, balancerNames } from './balancer-names.ts';
+export { injectedTableSizes, searchPath } from './environment.ts';
+export * as limits from './limits.ts';
+export { memoryBytes } from './memory.ts';
+export { type MemoryPlan, planMemory } from './memory-plan.ts';
+export { nearestWord } from './nearest.ts';
+export { checkReplicasObjective, defaultObjectives, type Objectives } from './objectives-option.ts';
+export { type Option, optionTable, rangeText, sizeText } from './option-table.ts';
 export {
   type EncodingOption,
   type MetricsRegistry,
@@ -29,5 +29,5 @@ export {
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,
-} from './options.js';
-export { type RedundancyOption, redundancyInWords, redundancyOf } from './redundancy-option.js';
+} from './options.ts';
+export { type RedundancyOption, redundancyInWords, redundancyOf } from './redundancy-option.ts';

@@ -1,5 +1,5 @@
 /** Bounds of leases. */
-import { assert } from '../base/index.js';
+import { assert } from '../base/index.ts';
 
 /** How long a lease lasts without a renewal, unless its holder says otherwise. */
 export const leaseTtlMs = 10_000;

@@ -1,6 +1,6 @@
 /** The memory of a node, and how it is divided. */
-import { KiB, MiB } from '../base/index.js';
-import { shareOfMemory } from './memory.js';
+import { KiB, MiB } from '../base/index.ts';
+import { shareOfMemory } from './memory.ts';
 
 /** Memory of a process without its buffers: code, thread heaps and uncollected garbage. */
 export const runtimeBytes = 256 * MiB;

@@ -1,6 +1,6 @@
 /** Divides `memoryBytes` between the buffers of a node. */
-import { MiB } from '../base/index.js';
-import * as limits from './limits.js';
+import { MiB } from '../base/index.ts';
+import * as limits from './limits.ts';
 
 /** All in bytes, and for all groups of one node together unless noted. */
 export interface MemoryPlan {

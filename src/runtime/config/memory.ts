@@ -1,7 +1,7 @@
 /** The available memory, and defaults that leave most of it to the application. */
 import { totalmem } from 'node:os';
-import { KiB, MiB } from '../base/index.js';
-import { cgroupBytesMax } from './cgroup-memory.js';
+import { KiB, MiB } from '../base/index.ts';
+import { cgroupBytesMax } from './cgroup-memory.ts';
 
 /** The container's limit (cgroups) if it has one, otherwise the machine's memory. */
 export const memoryBytes = Math.min(

@@ -1,7 +1,7 @@
 /** The option `slo`: service level objectives, validated once. */
-import { ThemisError } from '../base/index.js';
-import { nearestWord } from './nearest.js';
-import { sloWindowSecondsMax, sloWindowSecondsMin } from './server-limits.js';
+import { ThemisError } from '../base/index.ts';
+import { nearestWord } from './nearest.ts';
+import { sloWindowSecondsMax, sloWindowSecondsMin } from './server-limits.ts';
 
 export interface Objectives {
   /** Share of the time in which calls succeed. Default 0.9999. */

@@ -2,11 +2,11 @@
  * The options of `open` in one table, from which validation, the command line's flags and help,
  * and the documentation are made. `connect` has its own, in `connect-options.ts`.
  */
-import { GiB, KiB, MiB } from '../base/index.js';
-import * as limits from './limits.js';
-import { threadsFor } from './memory.js';
-import { objectivesText } from './objectives-option.js';
-import { prefixesText, redundancyText } from './redundancy-option.js';
+import { GiB, KiB, MiB } from '../base/index.ts';
+import * as limits from './limits.ts';
+import { threadsFor } from './memory.ts';
+import { objectivesText } from './objectives-option.ts';
+import { prefixesText, redundancyText } from './redundancy-option.ts';
 
 /** The values that an option accepts. */
 export type OptionRange =

@@ -5,10 +5,10 @@
  */
 
 import type { Transcoder } from 'abstract-level';
-import { GiB, invalid, KiB, MiB, must, type ThemisEvent } from '../base/index.js';
-import { cacheBytesWithin } from './memory-plan.js';
-import { nearestWord } from './nearest.js';
-import { type Objectives, type ObjectivesInput, objectivesOf } from './objectives-option.js';
+import { GiB, invalid, KiB, MiB, must, type ThemisEvent } from '../base/index.ts';
+import { cacheBytesWithin } from './memory-plan.ts';
+import { nearestWord } from './nearest.ts';
+import { type Objectives, type ObjectivesInput, objectivesOf } from './objectives-option.ts';
 import {
   type Option,
   type OptionName,
@@ -17,13 +17,13 @@ import {
   type OptionWithoutDefault,
   optionTable,
   rangeText,
-} from './option-table.js';
+} from './option-table.ts';
 import {
   type RedundancyInput,
   type RedundancyOption,
   redundancyByPrefixOf,
   redundancyOf,
-} from './redundancy-option.js';
+} from './redundancy-option.ts';
 
 /** Any type, as JSON.parse returns it. */
 type Untyped = ReturnType<typeof JSON.parse>;

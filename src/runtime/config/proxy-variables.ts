@@ -1,6 +1,6 @@
 /** The proxy that HTTPS_PROXY and NO_PROXY choose for a host. */
 import { BlockList, isIP } from 'node:net';
-import { ThemisError } from '../base/index.js';
+import { ThemisError } from '../base/index.ts';
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 

@@ -1,5 +1,5 @@
 /** Bounds of sagas. */
-import { MiB } from '../base/index.js';
+import { MiB } from '../base/index.ts';
 
 /** Steps of a saga. */
 export const sagaStepsMax = 100;

@@ -1,7 +1,7 @@
 /** Bounds of the process of a node: metrics, gRPC, certificates and the audit log. */
-import { GiB, KiB, MiB } from '../base/index.js';
-import { shareOfMemory } from './memory.js';
-import { commandBytesMax } from './store-limits.js';
+import { GiB, KiB, MiB } from '../base/index.ts';
+import { shareOfMemory } from './memory.ts';
+import { commandBytesMax } from './store-limits.ts';
 
 /** Numbers that the metrics of one thread may take; a histogram takes one for each bound. */
 export const metricSlotsMax = 4_096;

@@ -1,6 +1,6 @@
 /** Bounds of clients and of their sessions over connections. */
-import { assert, KiB, MiB } from '../base/index.js';
-import { transactionBytesMax } from './store-limits.js';
+import { assert, KiB, MiB } from '../base/index.ts';
+import { transactionBytesMax } from './store-limits.ts';
 
 /** Longest frame on a connection, in bytes. */
 export const frameBytesMax = 1 * MiB;

@@ -1,6 +1,6 @@
 /** Bounds of one store: writes, transactions, log, snapshots and state. */
-import { assert, GiB, KiB, MiB } from '../base/index.js';
-import { shareOfMemory } from './memory.js';
+import { assert, GiB, KiB, MiB } from '../base/index.ts';
+import { shareOfMemory } from './memory.ts';
 
 /** Longest key, in bytes. Keys live in LevelDB's blocks and in the pending index. */
 export const keyBytesMax = 16 * KiB;

@@ -3,10 +3,10 @@
  * damaged lines are skipped, and after a failed write the next one replaces the file.
  */
 
-import { eventLevels, harmless, SerialQueue, type ThemisEvent } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { type BackgroundFiles, type Timers, within } from '../io/index.js';
-import type { EventLog } from './event-log.js';
+import { eventLevels, harmless, SerialQueue, type ThemisEvent } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { type BackgroundFiles, type Timers, within } from '../io/index.ts';
+import type { EventLog } from './event-log.ts';
 
 export const eventFileName = 'events.log';
 

@@ -1,5 +1,5 @@
 /** Removes the keys of users from an event, for an erasure. */
-import type { ThemisEvent } from '../base/index.js';
+import type { ThemisEvent } from '../base/index.ts';
 
 /** Events whose message can name a key or a range, itself or through an error. */
 const namingKeys: ReadonlySet<string> = new Set([

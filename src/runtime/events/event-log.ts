@@ -9,11 +9,11 @@ import {
   type ThemisEvent,
   wasInterrupted,
   withoutSecrets,
-} from '../base/index.js';
-import { limits } from '../config/index.js';
-import type { Clock } from '../io/index.js';
-import type { EventRecorder } from './event.js';
-import { withoutKeys } from './event-keys.js';
+} from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import type { Clock } from '../io/index.ts';
+import type { EventRecorder } from './event.ts';
+import { withoutKeys } from './event-keys.ts';
 
 type EventListener = (event: ThemisEvent) => void;
 

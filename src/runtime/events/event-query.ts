@@ -1,7 +1,7 @@
 /** Selects events, of one node or of several. */
-import { eventLevels, invalid, type ThemisEvent } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { type EventQuery, isAtLeast } from './event.js';
+import { eventLevels, invalid, type ThemisEvent } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { type EventQuery, isAtLeast } from './event.ts';
 
 /** Returns a copy with only the known fields. Throws THEMIS_CONFIG_INVALID. */
 export function checkEventQuery({ sinceMs, level, limit }: EventQuery): EventQuery {

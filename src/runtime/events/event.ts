@@ -1,5 +1,5 @@
 /** The one way to record an event, and queries for events. */
-import { type EventDetails, type EventLevel, eventLevels } from '../base/index.js';
+import { type EventDetails, type EventLevel, eventLevels } from '../base/index.ts';
 
 export interface EventRecorder {
   record(level: EventLevel, event: string, message: string, details?: EventDetails): void;

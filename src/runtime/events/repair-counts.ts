@@ -1,7 +1,7 @@
 /** Counts repairs from their events, so that no repair has one without the other. */
-import { repairKinds } from '../base/index.js';
-import type { MetricsArena } from '../telemetry/index.js';
-import type { EventLog } from './event-log.js';
+import { repairKinds } from '../base/index.ts';
+import type { MetricsArena } from '../telemetry/index.ts';
+import type { EventLog } from './event-log.ts';
 
 /** Repairs whose events have names of their own. */
 const kindsByEvent: ReadonlyMap<string, string> = new Map([

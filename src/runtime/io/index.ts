@@ -19,18 +19,18 @@
  * Subfolders: time (with random numbers), files, sockets, objects (folders and buckets), process.
  */
 
-export { isDeno } from './deno.js';
-export { alignedBytes } from './files/aligned-bytes.js';
-export type { BackgroundFiles } from './files/background-files.js';
-export { backgroundFilesOver } from './files/background-files-memory.js';
-export { nodeBackgroundFiles, withHandle } from './files/background-files-node.js';
-export { hasDescriptors, withDescriptors } from './files/descriptors.js';
-export { type DiskLane, DiskMeter, type DiskTrouble, diskTroubleText } from './files/disk-meter.js';
-export { type FileLinks, hardLinks, symbolicLinks } from './files/file-links.js';
-export { type FileLockCall, isLockedHere, lockFile } from './files/file-lock.js';
-export type { FileHandle, FileSystem, Space } from './files/file-system.js';
-export { nodeFileSystem } from './files/file-system-node.js';
-export { volatileFileSystem } from './files/file-system-volatile.js';
+export { isDeno } from './deno.ts';
+export { alignedBytes } from './files/aligned-bytes.ts';
+export type { BackgroundFiles } from './files/background-files.ts';
+export { backgroundFilesOver } from './files/background-files-memory.ts';
+export { nodeBackgroundFiles, withHandle } from './files/background-files-node.ts';
+export { hasDescriptors, withDescriptors } from './files/descriptors.ts';
+export { type DiskLane, DiskMeter, type DiskTrouble, diskTroubleText } from './files/disk-meter.ts';
+export { type FileLinks, hardLinks, symbolicLinks } from './files/file-links.ts';
+export { type FileLockCall, isLockedHere, lockFile } from './files/file-lock.ts';
+export type { FileHandle, FileSystem, Space } from './files/file-system.ts';
+export { nodeFileSystem } from './files/file-system-node.ts';
+export { volatileFileSystem } from './files/file-system-volatile.ts';
 export {
   copyFolder,
   makeScratchFolder,
@@ -39,7 +39,7 @@ export {
   removeScratchFolder,
   replaceByCopy,
   shadowFolder,
-} from './files/folder-copy.js';
+} from './files/folder-copy.ts';
 export {
   type FolderMark,
   hasMark,
@@ -49,21 +49,21 @@ export {
   isSameFolder,
   leadsElsewhere,
   markFolder,
-} from './files/folder-mark.js';
-export { giveToOwner, otherUserOf } from './files/folder-owner.js';
-export { folderBytes } from './files/folder-size.js';
-export { isIgnoredName, linkOwnerName } from './files/ignored-names.js';
+} from './files/folder-mark.ts';
+export { giveToOwner, otherUserOf } from './files/folder-owner.ts';
+export { folderBytes } from './files/folder-size.ts';
+export { isIgnoredName, linkOwnerName } from './files/ignored-names.ts';
 export {
   deadLink,
   makeFolder,
   makeSyncedFolder,
   makeWithParents,
   parentOf,
-} from './files/make-folder.js';
-export { moveAside } from './files/move-aside.js';
-export { readSample } from './files/read-sample.js';
-export { SpoolFile } from './files/spool-file.js';
-export { spaceOf, stateSpaceOf } from './files/state-space.js';
+} from './files/make-folder.ts';
+export { moveAside } from './files/move-aside.ts';
+export { readSample } from './files/read-sample.ts';
+export { SpoolFile } from './files/spool-file.ts';
+export { spaceOf, stateSpaceOf } from './files/state-space.ts';
 export {
   appender,
   readDamaged,
@@ -75,8 +75,8 @@ export {
   writeSmallFile,
   writeVectorWhole,
   writeWhole,
-} from './files/transfer.js';
-export { unchangedFiles } from './files/unchanged-files.js';
+} from './files/transfer.ts';
+export { unchangedFiles } from './files/unchanged-files.ts';
 export {
   canonicalPath,
   isWithin,
@@ -85,58 +85,58 @@ export {
   wholePath,
   whyNoThreads,
   workingFolder,
-} from './files/whole-path.js';
-export { deletedPathIn, isWindows, whenReleased, withSlashes } from './files/windows-files.js';
-export { BucketObjects } from './objects/object-bucket.js';
-export { objectFolder, partialFolder } from './objects/object-folder.js';
-export { spooledObjects } from './objects/object-spool.js';
-export type { ObjectStore } from './objects/object-store.js';
-export { WatchedObjects } from './objects/object-watch.js';
+} from './files/whole-path.ts';
+export { deletedPathIn, isWindows, whenReleased, withSlashes } from './files/windows-files.ts';
+export { BucketObjects } from './objects/object-bucket.ts';
+export { objectFolder, partialFolder } from './objects/object-folder.ts';
+export { spooledObjects } from './objects/object-spool.ts';
+export type { ObjectStore } from './objects/object-store.ts';
+export { WatchedObjects } from './objects/object-watch.ts';
 export {
   type DiskSpace,
   type HostMeter,
   loopWorkMeter,
   nodeHostMeter,
   type ProcessUse,
-} from './process/host-meter.js';
-export type { InjectedDisk, InjectedFaults } from './process/injected-faults.js';
-export { isNullDevice } from './process/null-device.js';
-export { packageFolder, packageVersion } from './process/package-folder.js';
-export { requireNetwork, requireSyncs } from './process/permission-model.js';
-export { findProgram, type ProgramEnd, programAt, type RunProgram } from './process/run-program.js';
+} from './process/host-meter.ts';
+export type { InjectedDisk, InjectedFaults } from './process/injected-faults.ts';
+export { isNullDevice } from './process/null-device.ts';
+export { packageFolder, packageVersion } from './process/package-folder.ts';
+export { requireNetwork, requireSyncs } from './process/permission-model.ts';
+export { findProgram, type ProgramEnd, programAt, type RunProgram } from './process/run-program.ts';
 export {
   type ByteServer,
   type ByteSocket,
   encryptedBytesRead,
   type ServeBytes,
   serveSockets,
-} from './sockets/byte-socket.js';
+} from './sockets/byte-socket.ts';
 export {
   type ConnectionBounds,
   connectionBounds,
   connectionBoundsOf,
-} from './sockets/connection-bounds.js';
-export { answerCalls, callOwner, removeSocketAtExit } from './sockets/folder-socket.js';
-export { type FramePort, noListener } from './sockets/frame-port.js';
-export { memoryFramePorts } from './sockets/frame-port-memory.js';
-export { socketFramePort } from './sockets/frame-port-socket.js';
+} from './sockets/connection-bounds.ts';
+export { answerCalls, callOwner, removeSocketAtExit } from './sockets/folder-socket.ts';
+export { type FramePort, noListener } from './sockets/frame-port.ts';
+export { memoryFramePorts } from './sockets/frame-port-memory.ts';
+export { socketFramePort } from './sockets/frame-port-socket.ts';
 export {
   type HttpApi,
   type HttpPages,
   type HttpReply,
   type HttpServer,
   serveHttpPages,
-} from './sockets/http-pages.js';
-export { readJsonBody } from './sockets/json-body.js';
-export { type JsonCalls, nodeJsonCalls } from './sockets/json-calls.js';
-export { listen } from './sockets/listen.js';
-export { claimFolder, type ReleaseClaim } from './sockets/name-lock.js';
-export { type NameLookup, systemNames } from './sockets/name-lookup.js';
-export { acceptsConnections } from './sockets/port-probe.js';
-export { peerOf, SilentSockets } from './sockets/silent-sockets.js';
-export type { Network, Transport } from './sockets/transport.js';
-export { MemoryNetwork } from './sockets/transport-memory.js';
-export { SystemError } from './system-error.js';
+} from './sockets/http-pages.ts';
+export { readJsonBody } from './sockets/json-body.ts';
+export { type JsonCalls, nodeJsonCalls } from './sockets/json-calls.ts';
+export { listen } from './sockets/listen.ts';
+export { claimFolder, type ReleaseClaim } from './sockets/name-lock.ts';
+export { type NameLookup, systemNames } from './sockets/name-lookup.ts';
+export { acceptsConnections } from './sockets/port-probe.ts';
+export { peerOf, SilentSockets } from './sockets/silent-sockets.ts';
+export type { Network, Transport } from './sockets/transport.ts';
+export { MemoryNetwork } from './sockets/transport-memory.ts';
+export { SystemError } from './system-error.ts';
 export {
   coded,
   isTransient,
@@ -147,8 +147,8 @@ export {
   transientFailure,
   unlessRefused,
   unlessRejected,
-} from './system-failure.js';
-export { alignedTimers } from './time/aligned-timers.js';
+} from './system-failure.ts';
+export { alignedTimers } from './time/aligned-timers.ts';
 export {
   type Clock,
   keepAlivePause,
@@ -158,14 +158,14 @@ export {
   type Timers,
   type Timing,
   within,
-} from './time/clock.js';
-export { loopBusyMs, machineMs, nodeClock } from './time/clock-node.js';
-export { EventLoopRef } from './time/event-loop-ref.js';
-export { eagerDefer, globalTiming } from './time/global-time.js';
-export type { Random, RandomStream } from './time/random.js';
-export { seededRandom, systemRandom } from './time/random-seeded.js';
-export { atEndOfTick, queueMicrotask, setImmediate } from './time/real-timers.js';
-export { isOutage, maySucceed, retryDelayMs, retrying, throughOutages } from './time/retry.js';
-export { RunDeadline, runTimers } from './time/run-deadline.js';
-export { inSlices, type SlicePace, SliceTurns } from './time/slices.js';
-export { keepProcessAlive, nodeRuntime, nodeTimers } from './time/timers-node.js';
+} from './time/clock.ts';
+export { loopBusyMs, machineMs, nodeClock } from './time/clock-node.ts';
+export { EventLoopRef } from './time/event-loop-ref.ts';
+export { eagerDefer, globalTiming } from './time/global-time.ts';
+export type { Random, RandomStream } from './time/random.ts';
+export { seededRandom, systemRandom } from './time/random-seeded.ts';
+export { atEndOfTick, queueMicrotask, setImmediate } from './time/real-timers.ts';
+export { isOutage, maySucceed, retryDelayMs, retrying, throughOutages } from './time/retry.ts';
+export { RunDeadline, runTimers } from './time/run-deadline.ts';
+export { inSlices, type SlicePace, SliceTurns } from './time/slices.ts';
+export { keepProcessAlive, nodeRuntime, nodeTimers } from './time/timers-node.ts';

@@ -5,7 +5,7 @@
  *   EMFILE, ENFILE, ENOMEM, EAGAIN, EINTR   THEMIS_RESOURCES_EXHAUSTED  passes by itself
  *   any other                               THEMIS_IO                   needs repair
  */
-import { codeOf, isThemisError, messageOf, ThemisError } from '../base/index.js';
+import { codeOf, isThemisError, messageOf, ThemisError } from '../base/index.ts';
 
 /** Codes of failures after which the same call may be made again. */
 export type TransientCode = 'THEMIS_DISK_FULL' | 'THEMIS_RESOURCES_EXHAUSTED';

@@ -1,9 +1,9 @@
 /** Before a store opens: refuses a broken addon, and warns if there is none. */
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
-import { warnOnce } from '../base/index.js';
-import { findStoreAddon } from './find-addon.js';
-import { needsNoAddon } from './load.js';
-import { howToBuild } from './selection.js';
+import { warnOnce } from '../base/index.ts';
+import { findStoreAddon } from './find-addon.ts';
+import { needsNoAddon } from './load.ts';
+import { howToBuild } from './selection.ts';
 
 const code = 'THEMIS_ADDON_MISSING';
 

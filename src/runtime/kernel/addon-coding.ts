@@ -1,7 +1,7 @@
 /** The addon's coders as coding kernels. */
-import { type Addon, type AddonCoder, guarded } from './addon.js';
-import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
-import type { Slab } from './slab.js';
+import { type Addon, type AddonCoder, guarded } from './addon.ts';
+import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.ts';
+import type { Slab } from './slab.ts';
 
 function prepare(
   coder: AddonCoder,

@@ -2,10 +2,10 @@
  * The product of the tiers without the addon. Such a tier computes the targets of one block of the
  * shards; writing them, comparing them and their checksums are the same for all.
  */
-import { compareBytes } from '../base/index.js';
-import type { PreparedProduct, ShardProduct } from './coding-kernel.js';
-import type { Kernel } from './kernel.js';
-import type { Slab } from './slab.js';
+import { compareBytes } from '../base/index.ts';
+import type { PreparedProduct, ShardProduct } from './coding-kernel.ts';
+import type { Kernel } from './kernel.ts';
+import type { Slab } from './slab.ts';
 
 /**
  * Computes `count` bytes of each target, where shard i begins at at + i x stride of `bytes`. Passes

@@ -15,13 +15,13 @@
  * same words; the addon checks them again. A Coder belongs to its thread; several threads may work
  * on one slab as long as none writes bytes that another one uses.
  */
-import { ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import type { CodingKernel, PreparedProduct } from './coding-kernel.js';
-import { parityRows } from './coding-matrix.js';
-import { PlanCache } from './plan-cache.js';
-import { type CodeMatrix, reconstruction } from './reconstruction.js';
-import { refuse, Slab } from './slab.js';
+import { ThemisError } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import type { CodingKernel, PreparedProduct } from './coding-kernel.ts';
+import { parityRows } from './coding-matrix.ts';
+import { PlanCache } from './plan-cache.ts';
+import { type CodeMatrix, reconstruction } from './reconstruction.ts';
+import { refuse, Slab } from './slab.ts';
 
 export interface CoderShape {
   /** Data shards, from 1. */

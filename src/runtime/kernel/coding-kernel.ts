@@ -3,7 +3,7 @@
  * addon's tiers, WASM, portable TypeScript and a naive oracle implement it; load-coding.ts chooses.
  * coder.ts is the only caller and has checked every argument.
  */
-import type { Slab } from './slab.js';
+import type { Slab } from './slab.ts';
 
 /** Shard `targets[i]` is the sum over j of coefficients[i, j] x shard `sources[j]`. */
 export interface ShardProduct {

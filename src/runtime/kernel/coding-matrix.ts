@@ -8,7 +8,7 @@
  * losses are recovered (Plank, "A Tutorial on Reed-Solomon Coding", 1997, and the 2003 correction:
  * the Vandermonde matrix itself, put below an identity, would not do).
  */
-import { inverse, product } from './galois-field.js';
+import { inverse, product } from './galois-field.ts';
 
 /**
  * The Vandermonde code without inverting anything: parity r is the value at point r of the

@@ -3,10 +3,10 @@
  * implementations confirm, reconstructions, and each kind of call. Otherwise a faulty coder would
  * go unnoticed until data is lost.
  */
-import { Coder } from './coder.js';
-import type { CodingKernel } from './coding-kernel.js';
-import { portableKernel } from './portable.js';
-import { Slab } from './slab.js';
+import { Coder } from './coder.ts';
+import type { CodingKernel } from './coding-kernel.ts';
+import { portableKernel } from './portable.ts';
+import { Slab } from './slab.ts';
 
 interface Known {
   readonly data: number;

@@ -5,10 +5,10 @@
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { codeOf, messageOf, ThemisError } from '../base/index.js';
-import { packageFolder } from '../io/index.js';
-import { type Addon, isAddon } from './addon.js';
-import { unavailable } from './selection.js';
+import { codeOf, messageOf, ThemisError } from '../base/index.ts';
+import { packageFolder } from '../io/index.ts';
+import { type Addon, isAddon } from './addon.ts';
+import { unavailable } from './selection.ts';
 
 const load = createRequire(import.meta.url);
 

@@ -3,12 +3,12 @@
  * verifies the bytes there and reconstructs lost fragments. device/fragment.ts defines the format;
  * the addon parses it too, and accepts only fragments as this version writes them.
  */
-import { limits } from '../config/index.js';
-import { type Addon, guarded } from './addon.js';
-import type { ShardProduct } from './coding-kernel.js';
-import { parityRows } from './coding-matrix.js';
-import { findAddon } from './find-addon.js';
-import { reconstruction } from './reconstruction.js';
+import { limits } from '../config/index.ts';
+import { type Addon, guarded } from './addon.ts';
+import type { ShardProduct } from './coding-kernel.ts';
+import { parityRows } from './coding-matrix.ts';
+import { findAddon } from './find-addon.ts';
+import { reconstruction } from './reconstruction.ts';
 
 /** Numbers that describe a read; see FragmentRow. */
 export const fragmentRowNumbers = 10;

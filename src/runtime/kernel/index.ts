@@ -16,11 +16,11 @@
  * May import: base, config, io, telemetry.
  */
 
-export type { CacheCalls, LevelCalls } from './addon.js';
-export { checkAddon } from './addon-check.js';
-export { Coder } from './coder.js';
-export type { CodingKernel } from './coding-kernel.js';
-export { isAddonBroken } from './find-addon.js';
+export type { CacheCalls, LevelCalls } from './addon.ts';
+export { checkAddon } from './addon-check.ts';
+export { Coder } from './coder.ts';
+export type { CodingKernel } from './coding-kernel.ts';
+export { isAddonBroken } from './find-addon.ts';
 export {
   type FragmentReads,
   fragmentRowNumbers,
@@ -28,19 +28,19 @@ export {
   loadFragmentReads,
   writeFragmentRow,
   writeRebuild,
-} from './fragment-reads.js';
-export type { Kernel } from './kernel.js';
-export { type LoadedKernel, loadKernel } from './load.js';
+} from './fragment-reads.ts';
+export type { Kernel } from './kernel.ts';
+export { type LoadedKernel, loadKernel } from './load.ts';
 export {
   loadCacheCalls,
   loadDiscard,
   loadFileLock,
   loadFileSystem,
   loadLevelCalls,
-} from './load-calls.js';
-export { type LoadedCodingKernel, loadCodingKernel } from './load-coding.js';
-export { portableKernel } from './portable.js';
-export { type BlockFormat, type BlockSeal, checkSeal, sealBlock } from './sealed-block.js';
-export { howToBuild } from './selection.js';
-export { Slab, type SlabMemory } from './slab.js';
-export { decompressInto, snappyDecompress } from './snappy.js';
+} from './load-calls.ts';
+export { type LoadedCodingKernel, loadCodingKernel } from './load-coding.ts';
+export { portableKernel } from './portable.ts';
+export { type BlockFormat, type BlockSeal, checkSeal, sealBlock } from './sealed-block.ts';
+export { howToBuild } from './selection.ts';
+export { Slab, type SlabMemory } from './slab.ts';
+export { decompressInto, snappyDecompress } from './snappy.ts';

@@ -1,9 +1,9 @@
 /** Loaders of the addon's calls that are no arithmetic: LevelDB, file locks, quotas, memory. */
 
-import { type FileLockCall, type FileSystem, nodeFileSystem } from '../io/index.js';
-import type { Addon, CacheCalls, LevelCalls } from './addon.js';
-import { findAddon, findStoreAddon } from './find-addon.js';
-import { needsNoAddon } from './load.js';
+import { type FileLockCall, type FileSystem, nodeFileSystem } from '../io/index.ts';
+import type { Addon, CacheCalls, LevelCalls } from './addon.ts';
+import { findAddon, findStoreAddon } from './find-addon.ts';
+import { needsNoAddon } from './load.ts';
 
 /** Null without an addon, or if `force` names a kernel that must not load it. */
 function addonFor(force: string | undefined): Addon | null {

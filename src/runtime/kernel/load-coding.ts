@@ -13,13 +13,13 @@
  * self-test is refused. WebAssembly is tried only where the addon has no vectors or when it is
  * forced: it takes 10 GiB of address space.
  */
-import { messageOf } from '../base/index.js';
-import { addonCoding } from './addon-coding.js';
-import type { CodingKernel } from './coding-kernel.js';
-import { codingSelfTest } from './coding-self-test.js';
-import { findAddon } from './find-addon.js';
-import { naiveCoding } from './naive-coding.js';
-import { portableCoding } from './portable-coding.js';
+import { messageOf } from '../base/index.ts';
+import { addonCoding } from './addon-coding.ts';
+import type { CodingKernel } from './coding-kernel.ts';
+import { codingSelfTest } from './coding-self-test.ts';
+import { findAddon } from './find-addon.ts';
+import { naiveCoding } from './naive-coding.ts';
+import { portableCoding } from './portable-coding.ts';
 import {
   type Candidates,
   type Loaded,
@@ -27,8 +27,8 @@ import {
   lacking,
   select,
   tested,
-} from './selection.js';
-import { wasmCoding, wasmCodingName } from './wasm-coding.js';
+} from './selection.ts';
+import { wasmCoding, wasmCodingName } from './wasm-coding.ts';
 
 export type LoadedCodingKernel = Loaded<CodingKernel>;
 

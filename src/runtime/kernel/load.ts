@@ -9,11 +9,11 @@
  * The result says which kernel is active and why it is not a better one. A tier that fails its
  * self-test is refused.
  */
-import { type Addon, addonKernel } from './addon.js';
-import { findAddon } from './find-addon.js';
-import type { Kernel } from './kernel.js';
-import { naiveKernel } from './naive.js';
-import { portableKernel } from './portable.js';
+import { type Addon, addonKernel } from './addon.ts';
+import { findAddon } from './find-addon.ts';
+import type { Kernel } from './kernel.ts';
+import { naiveKernel } from './naive.ts';
+import { portableKernel } from './portable.ts';
 import {
   type Candidates,
   type Loaded,
@@ -21,8 +21,8 @@ import {
   lacking,
   select,
   tested,
-} from './selection.js';
-import { selfTest } from './self-test.js';
+} from './selection.ts';
+import { selfTest } from './self-test.ts';
 
 export type LoadedKernel = Loaded<Kernel>;
 

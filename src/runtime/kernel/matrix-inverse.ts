@@ -1,6 +1,6 @@
 /** The inverse of a square matrix over GF(2^8), by Gauss and Jordan. */
-import { assert } from '../base/index.js';
-import { inverse, product } from './galois-field.js';
+import { assert } from '../base/index.ts';
+import { inverse, product } from './galois-field.ts';
 
 /** row[to] += factor x row[from], for rows of `size` elements. */
 function addRow(matrix: Uint8Array, size: number, to: number, from: number, factor: number): void {

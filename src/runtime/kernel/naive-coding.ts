@@ -2,9 +2,9 @@
  * The oracle of coding: one byte at a time, multiplied bit by bit as the definition of the field
  * has it. To be read and to be compared against, never to be fast.
  */
-import { blockProduct } from './block-product.js';
-import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
-import { naiveKernel } from './naive.js';
+import { blockProduct } from './block-product.ts';
+import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.ts';
+import { naiveKernel } from './naive.ts';
 
 const blockBytes = 4_096;
 

@@ -7,8 +7,8 @@
  * right. The register starts and ends inverted; a CRC given as seed is inverted back first.
  */
 
-import type { Kernel } from './kernel.js';
-import { isRange, rangesBy, refuseRange } from './portable.js';
+import type { Kernel } from './kernel.ts';
+import { isRange, rangesBy, refuseRange } from './portable.ts';
 
 function crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number {
   if (!isRange(bytes, offset, length, seed)) refuseRange(bytes, offset, length, seed);

@@ -3,7 +3,7 @@
  * makes one pattern repeat for every stripe. Bounded by the number of plans and of their
  * coefficients.
  */
-import type { PreparedProduct, ShardProduct } from './coding-kernel.js';
+import type { PreparedProduct, ShardProduct } from './coding-kernel.ts';
 
 interface CachedPlan {
   readonly prepared: PreparedProduct;

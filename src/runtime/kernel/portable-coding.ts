@@ -2,10 +2,10 @@
  * Coding in TypeScript, for `openMemory` and where neither the addon nor WebAssembly runs. It takes
  * four targets at a time: a table for each source has, for each byte, its four products in a word.
  */
-import { blockProduct } from './block-product.js';
-import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
-import { product } from './galois-field.js';
-import { portableKernel } from './portable.js';
+import { blockProduct } from './block-product.ts';
+import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.ts';
+import { product } from './galois-field.ts';
+import { portableKernel } from './portable.ts';
 
 const blockBytes = 4_096;
 const targetsInWord = 4;

@@ -6,8 +6,8 @@
  * Making the view costs as much as some 150 bytes of work, so short ranges are read byte by byte.
  */
 
-import { isBytes, ThemisError } from '../base/index.js';
-import type { Kernel } from './kernel.js';
+import { isBytes, ThemisError } from '../base/index.ts';
+import type { Kernel } from './kernel.ts';
 
 /** Below this many bytes a DataView is not worth making. */
 const viewBytesMin = 384;

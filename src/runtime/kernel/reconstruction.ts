@@ -6,10 +6,10 @@
  * (u + P_us s): as many parity shards are used as data shards are lost, and only that e x e block
  * is inverted. A lost parity shard is its row times s and that l.
  */
-import { ThemisError } from '../base/index.js';
-import type { ShardProduct } from './coding-kernel.js';
-import { product } from './galois-field.js';
-import { inverseOf } from './matrix-inverse.js';
+import { ThemisError } from '../base/index.ts';
+import type { ShardProduct } from './coding-kernel.ts';
+import { product } from './galois-field.ts';
+import { inverseOf } from './matrix-inverse.ts';
 
 /** A systematic code: shards 0 ... data-1 are the data, the others rows x data. */
 export interface CodeMatrix {

@@ -8,8 +8,8 @@
  *       16          what the format says
  *   end - 4      4  CRC32C of everything before
  */
-import { bufferOf, viewOf } from '../base/index.js';
-import type { Kernel } from './kernel.js';
+import { bufferOf, viewOf } from '../base/index.ts';
+import type { Kernel } from './kernel.ts';
 
 export interface BlockFormat {
   /** Eight characters of Latin-1. */

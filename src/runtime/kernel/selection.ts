@@ -1,6 +1,6 @@
 /** Selects one of several kernels, and explains the choice. */
-import { ThemisError } from '../base/index.js';
-import { nodeFileSystem, packageFolder } from '../io/index.js';
+import { ThemisError } from '../base/index.ts';
+import { nodeFileSystem, packageFolder } from '../io/index.ts';
 
 /** Kernels of one kind that can run here, best first. */
 export interface Candidates<K> {

@@ -6,7 +6,7 @@
  * Every thread runs this, so the expected results are constants rather than computed by another
  * kernel.
  */
-import type { Kernel } from './kernel.js';
+import type { Kernel } from './kernel.ts';
 
 /** Bytes, their CRC32C. Hexadecimal, lowest offset first. */
 const vectors: readonly (readonly [string, number])[] = [

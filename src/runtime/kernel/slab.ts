@@ -5,9 +5,9 @@
  * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab.
  * The addon registers a slab on first use in each thread, until `close`.
  */
-import { isBytes, ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { alignedBytes } from '../io/index.js';
+import { isBytes, ThemisError } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { alignedBytes } from '../io/index.ts';
 
 /** The form in which a slab is posted to another thread. */
 export interface SlabMemory {

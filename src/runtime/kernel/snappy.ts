@@ -7,8 +7,8 @@
  *   10 copy      length - 1 in the upper six bits, offset in the next two bytes
  *   11 copy      length - 1 in the upper six bits, offset in the next four bytes
  */
-import { type ByteReader, tryRead } from '../base/index.js';
-import type { Kernel } from './kernel.js';
+import { type ByteReader, tryRead } from '../base/index.ts';
+import type { Kernel } from './kernel.ts';
 
 /** False unless the block is sound and fills `target` exactly. */
 export function decompressInto(kernel: Kernel, block: Uint8Array, target: Uint8Array): boolean {

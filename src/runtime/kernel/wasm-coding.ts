@@ -8,13 +8,13 @@
  *
  * The last step of a block may reach beyond its end; the extra bytes are not copied back.
  */
-import { alignUp, KiB } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { blockProduct } from './block-product.js';
-import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
-import { product } from './galois-field.js';
-import { codingBase64 } from './generated/coding.js';
-import { portableKernel } from './portable.js';
+import { alignUp, KiB } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { blockProduct } from './block-product.ts';
+import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.ts';
+import { product } from './galois-field.ts';
+import { codingBase64 } from './generated/coding.ts';
+import { portableKernel } from './portable.ts';
 
 type Add = (source: number, table: number, length: number) => void;
 

@@ -5,7 +5,7 @@
  * array: 0.2 s for a MiB, and a log's ring has 64. It does not look into a Map, so there the
  * message travels in one. Other runtimes send the message itself.
  */
-import { isDeno } from '../io/index.js';
+import { isDeno } from '../io/index.ts';
 
 export function enveloped(message: unknown): unknown {
   return isDeno ? new Map([[0, message]]) : message;

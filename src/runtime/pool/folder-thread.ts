@@ -3,11 +3,11 @@
  * row, and on the program's event loop each would wait for a turn.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { bufferOf } from '../base/index.js';
-import { nodeTimers, type ObjectStore, objectFolder, SystemError } from '../io/index.js';
-import { SharedThread } from './shared-thread.js';
-import { answerRequests } from './thread-port.js';
-import { workerUrls } from './worker-urls.js';
+import { bufferOf } from '../base/index.ts';
+import { nodeTimers, type ObjectStore, objectFolder, SystemError } from '../io/index.ts';
+import { SharedThread } from './shared-thread.ts';
+import { answerRequests } from './thread-port.ts';
+import { workerUrls } from './worker-urls.ts';
 
 type FolderCall = [root: string, method: keyof ObjectStore, name: string, bytes: Uint8Array];
 

@@ -11,7 +11,7 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../base/index.js';
+} from '../base/index.ts';
 
 export type Outcome<T> =
   | { readonly kind: 'ok'; readonly value: T }

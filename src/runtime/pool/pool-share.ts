@@ -2,8 +2,8 @@
  * One user's share of a thread pool. It has a bounded queue of its own, and closing it waits for
  * its own tasks only.
  */
-import { ThemisError } from '../base/index.js';
-import type { TaskUrgency, ThreadPool } from './thread-pool.js';
+import { ThemisError } from '../base/index.ts';
+import type { TaskUrgency, ThreadPool } from './thread-pool.ts';
 
 export class PoolShare implements ThreadPool {
   readonly #pool: ThreadPool;

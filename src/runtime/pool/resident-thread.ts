@@ -11,12 +11,12 @@
  */
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
-import { Deferred, messageOf, must, ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { whyNoThreads } from '../io/index.js';
-import { contentOf, enveloped } from './envelope.js';
-import { type Outcome, outcomeValue } from './outcome.js';
-import { notStarted, threadFailure } from './thread-failure.js';
+import { Deferred, messageOf, must, ThemisError } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { whyNoThreads } from '../io/index.ts';
+import { contentOf, enveloped } from './envelope.ts';
+import { type Outcome, outcomeValue } from './outcome.ts';
+import { notStarted, threadFailure } from './thread-failure.ts';
 
 export interface ResidentThreadOptions {
   /** For messages: `log`, `state`. */

@@ -5,8 +5,8 @@
  * also wait for their next user, so a cluster that is opened again starts none.
  */
 
-import type { TimerHandle, Timers } from '../io/index.js';
-import { ResidentThread, type ResidentThreadOptions, type ThreadPart } from './resident-thread.js';
+import type { TimerHandle, Timers } from '../io/index.ts';
+import { ResidentThread, type ResidentThreadOptions, type ThreadPart } from './resident-thread.ts';
 
 /** How long a thread without users waits for the next one, in milliseconds. */
 const unusedMs = 10_000;

@@ -1,6 +1,6 @@
 /** The errors of a thread itself, as opposed to those of its tasks. */
-import { isThemisError, messageOf, ThemisError } from '../base/index.js';
-import { whyNoThreads } from '../io/index.js';
+import { isThemisError, messageOf, ThemisError } from '../base/index.ts';
+import { whyNoThreads } from '../io/index.ts';
 
 /** Its direct cause has no code: an ENOENT or EACCES there would blame the files of the task. */
 export function threadFailure(message: string, cause: unknown): ThemisError {

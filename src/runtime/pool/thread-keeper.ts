@@ -2,7 +2,7 @@
  * Ties the threads of a process's pools to its load. Background work recurs less often than an idle
  * thread exits, so without this a loaded process would start threads again and again.
  */
-import { limits } from '../config/index.js';
+import { limits } from '../config/index.ts';
 import {
   type Clock,
   nodeClock,
@@ -10,7 +10,7 @@ import {
   type RandomStream,
   type Timers,
   type Timing,
-} from '../io/index.js';
+} from '../io/index.ts';
 
 export interface WarmablePool {
   /** Whether it has the threads that a steady load needs. */

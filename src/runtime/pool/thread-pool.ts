@@ -15,13 +15,13 @@
  */
 
 import { Piscina } from 'piscina';
-import { Deferred, harmless, isThemisError, messageOf, ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { queueMicrotask, type TimerHandle } from '../io/index.js';
-import { contentOf, enveloped } from './envelope.js';
-import { type Outcome, outcomeValue } from './outcome.js';
-import { notStarted, threadFailure } from './thread-failure.js';
-import { processThreadKeeper, type ThreadKeeper, type WarmablePool } from './thread-keeper.js';
+import { Deferred, harmless, isThemisError, messageOf, ThemisError } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { queueMicrotask, type TimerHandle } from '../io/index.ts';
+import { contentOf, enveloped } from './envelope.ts';
+import { type Outcome, outcomeValue } from './outcome.ts';
+import { notStarted, threadFailure } from './thread-failure.ts';
+import { processThreadKeeper, type ThreadKeeper, type WarmablePool } from './thread-keeper.ts';
 
 export interface ThreadPoolOptions {
   /** For messages: `compute`. */

@@ -4,8 +4,8 @@
  */
 import { channel } from 'node:diagnostics_channel';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
-import { contentOf, enveloped } from './envelope.js';
-import { failure, type Outcome, outcomeOf } from './outcome.js';
+import { contentOf, enveloped } from './envelope.ts';
+import { failure, type Outcome, outcomeOf } from './outcome.ts';
 
 export interface ThreadRequest {
   readonly id: number;

@@ -1,19 +1,18 @@
 /**
  * Locates the code of threads. `npm run build` bundles each thread's modules into one file, which
  * loads in a fifth of the time of two hundred modules; a store starts several threads. Without
- * bundles, threads load the compiled modules.
+ * bundles, threads load the sources.
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { nodeFileSystem, packageFolder } from '../io/index.js';
+import { nodeFileSystem, packageFolder } from '../io/index.ts';
 
-const compiled = join(packageFolder, 'dist');
-const bundled = join(compiled, 'bundle');
-const isBundled = nodeFileSystem().stat(join(bundled, 'workers', 'log.cjs')) !== null;
-const folder = isBundled ? bundled : compiled;
+const bundled = join(packageFolder, 'dist', 'bundle', 'workers');
+const isBundled = nodeFileSystem().stat(join(bundled, 'log.cjs')) !== null;
 
-function urlOf(name: string, extension = isBundled ? 'cjs' : 'js'): URL {
-  return pathToFileURL(join(folder, 'workers', `${name}.${extension}`));
+function urlOf(name: string, extension = 'cjs'): URL {
+  const source = join(packageFolder, 'workers', `${name}.ts`);
+  return pathToFileURL(isBundled ? join(bundled, `${name}.${extension}`) : source);
 }
 
 export const workerUrls = {

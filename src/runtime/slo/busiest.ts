@@ -1,5 +1,5 @@
 /** Finds the names with the most calls, from samples and in bounded memory. */
-import { limits } from '../config/index.js';
+import { limits } from '../config/index.ts';
 
 export interface CallRates {
   readonly readsPerSecond: number;

@@ -3,10 +3,10 @@
  * promise would add a tenth to a cached read, so above about 1,000 calls a second only a sample is
  * timed, and each sample is weighted by the calls that were skipped.
  */
-import { codeOf } from '../base/index.js';
-import type { Clock, Timers } from '../io/index.js';
-import type { CallSampler, CallSubject, SampledKeys } from './call-sampler.js';
-import { columns, type KindNumber, kinds, shardAt, shardColumns, Tally } from './tally.js';
+import { codeOf } from '../base/index.ts';
+import type { Clock, Timers } from '../io/index.ts';
+import type { CallSampler, CallSubject, SampledKeys } from './call-sampler.ts';
+import { columns, type KindNumber, kinds, shardAt, shardColumns, Tally } from './tally.ts';
 
 /** Errors that are the store's fault. Conflicts, bad input and errors that routers retry are not. */
 const faults: ReadonlySet<string | undefined> = new Set([

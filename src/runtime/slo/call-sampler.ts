@@ -5,13 +5,13 @@
  * A call carries no trace through the engine. Its phases are estimated from the time that the log,
  * the replication and the event loop took while it ran.
  */
-import { beginningOf, bufferOf, codeOf, isBytes, printableText } from '../base/index.js';
-import { limits, type Objectives } from '../config/index.js';
-import type { Clock } from '../io/index.js';
-import type { HistogramTotals } from '../telemetry/index.js';
-import { Busiest, type CallRates } from './busiest.js';
-import type { LoopWatch } from './loop-watch.js';
-import { type CallKind, callKinds, type KindNumber } from './tally.js';
+import { beginningOf, bufferOf, codeOf, isBytes, printableText } from '../base/index.ts';
+import { limits, type Objectives } from '../config/index.ts';
+import type { Clock } from '../io/index.ts';
+import type { HistogramTotals } from '../telemetry/index.ts';
+import { Busiest, type CallRates } from './busiest.ts';
+import type { LoopWatch } from './loop-watch.ts';
+import { type CallKind, callKinds, type KindNumber } from './tally.ts';
 
 /** A key, or the keys or operations of a call. They are read only when the call begins. */
 export type SampledKeys =

@@ -1,11 +1,11 @@
 /** Growth, the days until each limit, and the nodes that a load needs, all from measurements. */
-import { ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { stateSpaceOf } from '../io/index.js';
-import type { Measurements, NodeObservation } from './observation.js';
-import { rounded, warningsOf } from './report.js';
-import { columns, kinds, sumOf, type Tally } from './tally.js';
-import { busyOf, dataBytesOf, rateOf, stepsOf, type UsageStep } from './usage.js';
+import { ThemisError } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { stateSpaceOf } from '../io/index.ts';
+import type { Measurements, NodeObservation } from './observation.ts';
+import { rounded, warningsOf } from './report.ts';
+import { columns, kinds, sumOf, type Tally } from './tally.ts';
+import { busyOf, dataBytesOf, rateOf, stepsOf, type UsageStep } from './usage.ts';
 
 /** A load to plan for. Scans count as reads, transactions as writes. */
 export interface StatedLoad {

@@ -1,8 +1,8 @@
 /** The disk space and the data of one folder. A disk that hangs delays a caller briefly at most. */
 
-import { harmless } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { type DiskSpace, type HostMeter, type Timing, within } from '../io/index.js';
+import { harmless } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { type DiskSpace, type HostMeter, type Timing, within } from '../io/index.ts';
 
 export interface DiskGaugeDeps extends Timing {
   readonly host: Pick<HostMeter, 'space' | 'usage'>;

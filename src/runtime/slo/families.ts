@@ -1,10 +1,10 @@
 /** The metrics of a monitor: calls, probes, disk, objectives. */
-import { familyOf, gaugeOf, type MetricFamily, type MetricSeries } from '../telemetry/index.js';
-import type { DiskGauge } from './disk-gauge.js';
-import type { SloMonitor } from './monitor.js';
-import { sloOf } from './questions.js';
-import { exhaustedBudget, type SloReport, slowShareMax } from './report.js';
-import { boundsMs, callKinds, columns, kinds, shardAt, shardColumns, sumOf } from './tally.js';
+import { familyOf, gaugeOf, type MetricFamily, type MetricSeries } from '../telemetry/index.ts';
+import type { DiskGauge } from './disk-gauge.ts';
+import type { SloMonitor } from './monitor.ts';
+import { sloOf } from './questions.ts';
+import { exhaustedBudget, type SloReport, slowShareMax } from './report.ts';
+import { boundsMs, callKinds, columns, kinds, shardAt, shardColumns, sumOf } from './tally.ts';
 
 /** Prometheus gets the bounds that begin with 1, 2 or 5, from 10 microseconds on. */
 const shownBounds = [...boundsMs.keys()].filter((at) => at >= 6 && at % 2 === 0);

@@ -2,11 +2,11 @@
  * Calls that a client abandoned. No replica has answered them, so the client counts them and
  * reports them to a node. The counts are kept while no node answers, and are sent at most once.
  */
-import { harmless, ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import type { TimerHandle, Timers } from '../io/index.js';
-import { type CallTimer, isExcused, isGivenUp, untimed } from './call-meter.js';
-import { callKinds, type KindNumber } from './tally.js';
+import { harmless, ThemisError } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import type { TimerHandle, Timers } from '../io/index.ts';
+import { type CallTimer, isExcused, isGivenUp, untimed } from './call-meter.ts';
+import { callKinds, type KindNumber } from './tally.ts';
 
 type SendCounts = (counts: readonly number[]) => Promise<void>;
 

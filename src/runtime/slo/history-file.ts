@@ -12,11 +12,11 @@
  * between two processes is taken from the wall clock, and never as negative.
  */
 import { crc32 } from 'node:zlib';
-import { bufferOf } from '../base/index.js';
-import { limits } from '../config/index.js';
-import type { Clock, HostMeter } from '../io/index.js';
-import { type Cells, Tally } from './tally.js';
-import { type TallySpan, Windows } from './windows.js';
+import { bufferOf } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import type { Clock, HostMeter } from '../io/index.ts';
+import { type Cells, Tally } from './tally.ts';
+import { type TallySpan, Windows } from './windows.ts';
 
 export const historyName = 'objectives';
 

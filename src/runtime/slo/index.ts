@@ -17,34 +17,34 @@ export {
   isGivenUp,
   unmeasured,
   untimed,
-} from './call-meter.js';
-export type { CallPhases, SampledKeys, SlowCall } from './call-sampler.js';
+} from './call-meter.ts';
+export type { CallPhases, SampledKeys, SlowCall } from './call-sampler.ts';
 export type {
   CapacityLimit,
   CapacityPlan,
   CapacityReport,
   NodeCapacity,
   StatedLoad,
-} from './capacity.js';
-export { DiskGauge } from './disk-gauge.js';
-export { diskFamilies, monitorFamilies } from './families.js';
-export { checkedGivenUp, GivenUpCalls } from './given-up-calls.js';
-export { historyName } from './history-file.js';
+} from './capacity.ts';
+export { DiskGauge } from './disk-gauge.ts';
+export { diskFamilies, monitorFamilies } from './families.ts';
+export { checkedGivenUp, GivenUpCalls } from './given-up-calls.ts';
+export { historyName } from './history-file.ts';
 export {
   type MonitoredStore,
   type ProbedStates,
   type ShardStates,
   SloMonitor,
   type Standstill,
-} from './monitor.js';
+} from './monitor.ts';
 export type {
   Durability,
   Measurements,
   Observable,
   SloQuestion,
   SloWarning,
-} from './observation.js';
-export { sloPage } from './page.js';
+} from './observation.ts';
+export { sloPage } from './page.ts';
 export {
   capacityOf,
   checkedQuestion,
@@ -53,7 +53,7 @@ export {
   trafficOf,
   type UsageOptions,
   usageOf,
-} from './questions.js';
+} from './questions.ts';
 export type {
   AvailabilitySlo,
   BurnRate,
@@ -61,7 +61,7 @@ export type {
   ConsistencySlo,
   LatencySlo,
   SloReport,
-} from './report.js';
-export { boundsMs, type CallKind, callKinds, type KindNumber, kinds } from './tally.js';
-export type { BusyClient, BusyKey, TrafficReport } from './traffic.js';
-export type { NodeUsage, UsageHistory, UsagePoint } from './usage.js';
+} from './report.ts';
+export { boundsMs, type CallKind, callKinds, type KindNumber, kinds } from './tally.ts';
+export type { BusyClient, BusyKey, TrafficReport } from './traffic.ts';
+export type { NodeUsage, UsageHistory, UsagePoint } from './usage.ts';

@@ -1,11 +1,11 @@
 /** The windows of a process, kept in a file. A file that fails costs history, and nothing else. */
-import { messageOf, SerialQueue } from '../base/index.js';
-import { limits } from '../config/index.js';
-import type { Clock } from '../io/index.js';
-import type { HistoryFile } from './history-file.js';
-import type { SloWarning } from './observation.js';
-import { Tally } from './tally.js';
-import { type TallySpan, Windows } from './windows.js';
+import { messageOf, SerialQueue } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import type { Clock } from '../io/index.ts';
+import type { HistoryFile } from './history-file.ts';
+import type { SloWarning } from './observation.ts';
+import { Tally } from './tally.ts';
+import { type TallySpan, Windows } from './windows.ts';
 
 export class KeptWindows {
   readonly #file: HistoryFile | null;

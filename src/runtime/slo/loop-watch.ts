@@ -2,8 +2,8 @@
  * Measures the delay of the event loop by a timer that runs only under load, so that an idle
  * process is not woken. A stall may be measured up to one period short.
  */
-import { limits } from '../config/index.js';
-import type { TimerHandle, Timing } from '../io/index.js';
+import { limits } from '../config/index.ts';
+import type { TimerHandle, Timing } from '../io/index.ts';
 
 /** Timers of Node.js are this late on an idle loop. */
 const precisionMs = 1;

@@ -9,24 +9,24 @@
  * A paused process observes nothing. After a pause, a node's probe shows whether other nodes served
  * meanwhile. The callers of an embedded store were paused with it.
  */
-import { defaultObjectives, limits, type Objectives } from '../config/index.js';
-import type { HostMeter, TimerHandle, Timing } from '../io/index.js';
-import type { CallMeter } from './call-meter.js';
-import { CallSampler, type StoreWaits } from './call-sampler.js';
-import { DiskGauge } from './disk-gauge.js';
-import { HistoryFile, historyName } from './history-file.js';
-import { KeptWindows } from './kept-windows.js';
-import { LoopWatch } from './loop-watch.js';
+import { defaultObjectives, limits, type Objectives } from '../config/index.ts';
+import type { HostMeter, TimerHandle, Timing } from '../io/index.ts';
+import type { CallMeter } from './call-meter.ts';
+import { CallSampler, type StoreWaits } from './call-sampler.ts';
+import { DiskGauge } from './disk-gauge.ts';
+import { HistoryFile, historyName } from './history-file.ts';
+import { KeptWindows } from './kept-windows.ts';
+import { LoopWatch } from './loop-watch.ts';
 import type {
   Durability,
   Measurements,
   NodeObservation,
   SloQuestion,
   SloWarning,
-} from './observation.js';
-import { type Cells, columns, kinds, shardAt, shardColumns, shardsAt, Tally } from './tally.js';
-import { rateOf } from './usage.js';
-import { type TallySpan, tierFor } from './windows.js';
+} from './observation.ts';
+import { type Cells, columns, kinds, shardAt, shardColumns, shardsAt, Tally } from './tally.ts';
+import { rateOf } from './usage.ts';
+import { type TallySpan, tierFor } from './windows.ts';
 
 /** Whether each shard works, by number. A shard that is left out is not judged. */
 export type ShardStates = ReadonlyMap<number, boolean>;

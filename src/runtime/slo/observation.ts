@@ -1,9 +1,9 @@
 /** The plain data that a node or an embedded store gives for reports. It crosses connections. */
-import type { ErrorCode } from '../base/index.js';
-import type { Objectives } from '../config/index.js';
-import type { DiskSpace } from '../io/index.js';
-import type { SampledCalls } from './call-sampler.js';
-import type { Cells } from './tally.js';
+import type { ErrorCode } from '../base/index.ts';
+import type { Objectives } from '../config/index.ts';
+import type { DiskSpace } from '../io/index.ts';
+import type { SampledCalls } from './call-sampler.ts';
+import type { Cells } from './tally.ts';
 
 export interface SloWarning {
   readonly code: ErrorCode;

@@ -1,8 +1,8 @@
 /** The HTTP page /slo, of nodes and of embedded stores. */
-import { isThemisError } from '../base/index.js';
-import type { HttpReply } from '../io/index.js';
-import type { SloOptions } from './questions.js';
-import type { SloReport } from './report.js';
+import { isThemisError } from '../base/index.ts';
+import type { HttpReply } from '../io/index.ts';
+import type { SloOptions } from './questions.ts';
+import type { SloReport } from './report.ts';
 
 const type = 'application/json';
 

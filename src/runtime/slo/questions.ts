@@ -1,12 +1,12 @@
 /** The reports as callers ask for them. All throw THEMIS_CONFIG_INVALID for bad options. */
-import { ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { type CapacityReport, capacityReport, type StatedLoad } from './capacity.js';
-import type { Observable, SloQuestion } from './observation.js';
-import { reportQuestion, type SloReport, sloReport } from './report.js';
-import { type TrafficReport, trafficQuestion, trafficReport } from './traffic.js';
-import { stepMsFor, type UsageHistory, usageHistory, usageQuestion } from './usage.js';
-import { tiers } from './windows.js';
+import { ThemisError } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { type CapacityReport, capacityReport, type StatedLoad } from './capacity.ts';
+import type { Observable, SloQuestion } from './observation.ts';
+import { reportQuestion, type SloReport, sloReport } from './report.ts';
+import { type TrafficReport, trafficQuestion, trafficReport } from './traffic.ts';
+import { stepMsFor, type UsageHistory, usageHistory, usageQuestion } from './usage.ts';
+import { tiers } from './windows.ts';
 
 export interface SloOptions {
   /** From 60 to 2,592,000 (30 days). Default: the window of the objectives. */

@@ -1,7 +1,7 @@
 /** Judges observations by their objectives: indicators, error budgets, burn rates and alerts. */
-import { must } from '../base/index.js';
-import { limits, type Objectives } from '../config/index.js';
-import type { Measurements, NodeObservation, SloQuestion, SloWarning } from './observation.js';
+import { must } from '../base/index.ts';
+import { limits, type Objectives } from '../config/index.ts';
+import type { Measurements, NodeObservation, SloQuestion, SloWarning } from './observation.ts';
 import {
   type CallKind,
   callKinds,
@@ -13,7 +13,7 @@ import {
   shareAbove,
   Tally,
   tallyOfNodes,
-} from './tally.js';
+} from './tally.ts';
 
 const burnWindows = { '5m': 300, '30m': 1_800, '1h': 3_600, '6h': 21_600, '3d': 259_200 } as const;
 export type BurnWindow = keyof typeof burnWindows;

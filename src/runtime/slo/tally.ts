@@ -4,7 +4,7 @@
  *
  * The columns are a format on disk and on the wire: add new ones in the gap before `histogramsAt`.
  */
-import { limits } from '../config/index.js';
+import { limits } from '../config/index.ts';
 
 export const callKinds = ['read', 'write', 'scan', 'transaction'] as const;
 export type CallKind = (typeof callKinds)[number];

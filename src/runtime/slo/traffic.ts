@@ -1,10 +1,10 @@
 /** Why a store is slow: its nodes, slow calls, keys and clients, from the nodes' observations. */
-import { limits } from '../config/index.js';
-import { busiestOf, type CallRates } from './busiest.js';
-import type { SlowCall } from './call-sampler.js';
-import type { Measurements, SloQuestion } from './observation.js';
-import { Tally } from './tally.js';
-import { type NodeUsage, nodeUsage } from './usage.js';
+import { limits } from '../config/index.ts';
+import { busiestOf, type CallRates } from './busiest.ts';
+import type { SlowCall } from './call-sampler.ts';
+import type { Measurements, SloQuestion } from './observation.ts';
+import { Tally } from './tally.ts';
+import { type NodeUsage, nodeUsage } from './usage.ts';
 
 export interface BusyKey extends CallRates {
   /** Printable text; `\xNN` stands for one byte. Cut after 128 bytes. */

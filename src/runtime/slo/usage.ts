@@ -1,7 +1,7 @@
 /** Load, latency and data over time, for plots and for capacity planning. */
-import { must } from '../base/index.js';
-import type { Measurements, NodeObservation, SloQuestion } from './observation.js';
-import { downShare, rounded } from './report.js';
+import { must } from '../base/index.ts';
+import type { Measurements, NodeObservation, SloQuestion } from './observation.ts';
+import { downShare, rounded } from './report.ts';
 import {
   callKinds,
   columns,
@@ -12,8 +12,8 @@ import {
   sumOf,
   Tally,
   tallyOfNodes,
-} from './tally.js';
-import { tierFor, tiers } from './windows.js';
+} from './tally.ts';
+import { tierFor, tiers } from './windows.ts';
 
 export interface UsagePoint {
   /** The middle of the step, in milliseconds since 1970. */

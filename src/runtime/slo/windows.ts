@@ -2,8 +2,8 @@
  * Sliding windows in bounded memory: tallies in slots of 5 seconds, a minute and an hour. Times are
  * those of a monotonic clock, so a step of the wall clock moves nothing.
  */
-import { must } from '../base/index.js';
-import { Tally } from './tally.js';
+import { must } from '../base/index.ts';
+import { Tally } from './tally.ts';
 
 export const tiers = [
   { stepMs: 5_000, slots: 180 },

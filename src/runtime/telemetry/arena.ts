@@ -4,10 +4,10 @@
  * Invariants: a series never changes its slots; nothing is defined after `layout()`, so that every
  * thread has the same series; slots never exceed limits.metricSlotsMax.
  */
-import { assert, must, probe, probes } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { Counter, Gauge, Histogram } from './instruments.js';
-import { type ArenaLayout, metricRegions, regionSlots } from './region.js';
+import { assert, must, probe, probes } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { Counter, Gauge, Histogram } from './instruments.ts';
+import { type ArenaLayout, metricRegions, regionSlots } from './region.ts';
 import {
   assertFamily,
   assertSeries,
@@ -16,7 +16,7 @@ import {
   type MetricSeries,
   type SeriesLayout,
   slotsOf,
-} from './series.js';
+} from './series.ts';
 
 /** The observations of a histogram so far. */
 export interface HistogramTotals {

@@ -1,5 +1,5 @@
 /** Bounds of histograms. */
-import { assert } from '../base/index.js';
+import { assert } from '../base/index.ts';
 
 /**
  * Bounds at 1, 2 and 5 times every power of ten, from `first` to at least `last`; `first` is a

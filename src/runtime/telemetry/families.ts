@@ -1,5 +1,5 @@
 /** Families that are made at a scrape, for numbers that are kept outside of an arena. */
-import type { Labels, MetricFamily } from './series.js';
+import type { Labels, MetricFamily } from './series.ts';
 
 /** A counter if the name ends in `_total`, otherwise a gauge. */
 export function familyOf(

@@ -9,9 +9,9 @@
  * Export (text formats, HTTP) is elsewhere. May import: base, config.
  */
 
-export { type HistogramTotals, MetricsArena } from './arena.js';
-export { logLinearBounds } from './bounds.js';
-export { type Collected, familyOf, gaugeOf, type SampleValue, type Scrape } from './families.js';
-export type { Counter, Gauge, Histogram } from './instruments.js';
-export { type ArenaLayout, attachRegion, type MetricsRegion } from './region.js';
-export type { MetricFamily, MetricSeries } from './series.js';
+export { type HistogramTotals, MetricsArena } from './arena.ts';
+export { logLinearBounds } from './bounds.ts';
+export { type Collected, familyOf, gaugeOf, type SampleValue, type Scrape } from './families.ts';
+export type { Counter, Gauge, Histogram } from './instruments.ts';
+export { type ArenaLayout, attachRegion, type MetricsRegion } from './region.ts';
+export type { MetricFamily, MetricSeries } from './series.ts';

@@ -4,10 +4,10 @@
  *
  *   slots   region 0: [ series a | series b | ... ]  region 1: [ series a | series b | ... ]  ...
  */
-import { assert, must } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { Counter, Histogram } from './instruments.js';
-import { type Labels, type MetricKind, type SeriesLayout, sameLabels } from './series.js';
+import { assert, must } from '../base/index.ts';
+import { limits } from '../config/index.ts';
+import { Counter, Histogram } from './instruments.ts';
+import { type Labels, type MetricKind, type SeriesLayout, sameLabels } from './series.ts';
 
 /** The region of each thread. A region has one writer. */
 export const metricRegions = { main: 0, log: 1, state: 2 } as const;

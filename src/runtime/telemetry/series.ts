@@ -1,5 +1,5 @@
 /** The description of a series, the same in every thread, and the rules for its name. */
-import { assert } from '../base/index.js';
+import { assert } from '../base/index.ts';
 
 export type MetricKind = 'counter' | 'gauge' | 'histogram';
 

@@ -2,8 +2,8 @@
  * Numbers for new blobs: generation x 2^32 + counter. A generation is one writable open of the
  * folder. It starts with the first blob, so a store without large values has none.
  */
-import { assert } from '../../runtime/base/index.js';
-import type { BlobDevices } from './blob-ports.js';
+import { assert } from '../../runtime/base/index.ts';
+import type { BlobDevices } from './blob-ports.ts';
 
 export interface BlobNames {
   readonly nonce: Uint8Array;

@@ -1,5 +1,5 @@
 /** Delays the deletion of unreferenced blobs that a reader or a repair still uses. */
-import { assert } from '../../runtime/base/index.js';
+import { assert } from '../../runtime/base/index.ts';
 
 /** `width` is the number of fragments in each stripe. */
 export interface BlobExtent {

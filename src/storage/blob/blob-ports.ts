@@ -1,7 +1,7 @@
 /** The parts of the devices, the catalog and the pins that blobs and their repair use. */
-import type { DeviceSet, DeviceView } from '../device/index.js';
-import type { BlobEntry } from '../state/index.js';
-import type { BlobPins } from './blob-pins.js';
+import type { DeviceSet, DeviceView } from '../device/index.ts';
+import type { BlobEntry } from '../state/index.ts';
+import type { BlobPins } from './blob-pins.ts';
 
 export interface BlobDeviceView
   extends Pick<DeviceView, 'number' | 'path' | 'role' | 'state' | 'isWritable' | 'isFull'> {

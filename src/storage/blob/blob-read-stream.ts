@@ -1,8 +1,8 @@
 /** Streams a value in verified chunks at constant memory, a few stripes ahead of the consumer. */
-import { assert, harmless, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Manifest } from './manifest.js';
-import { type StripeRange, stripeRanges } from './stripe-layout.js';
+import { assert, harmless, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Manifest } from './manifest.ts';
+import { type StripeRange, stripeRanges } from './stripe-layout.ts';
 
 export interface ByteRange {
   /** Inclusive; the default is 0. */

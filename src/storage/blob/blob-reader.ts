@@ -8,19 +8,19 @@
  * again if a fragment has moved meanwhile.
  */
 import { dirname } from 'node:path';
-import { MiB, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { DiskMeter, RandomStream, Timing } from '../../runtime/io/index.js';
-import type { BlobDevices } from './blob-ports.js';
-import type { BlobCompute } from './blob-tasks.js';
-import type { Manifest } from './manifest.js';
-import { PathTable, type PiecePlan, planPiece } from './piece-plan.js';
-import { type PieceResult, pieceBytes, pieceLayout, type ReadArgument } from './read-pieces.js';
-import { lostPiece, mayChange, reportFindings, type TriageDeps } from './read-triage.js';
-import { SharedSlab } from './shared-slab.js';
-import { type StripeRange, stripeLength } from './stripe-layout.js';
-import { coalesced } from './task-batcher.js';
-import { asThemisError } from './task-error.js';
+import { MiB, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { DiskMeter, RandomStream, Timing } from '../../runtime/io/index.ts';
+import type { BlobDevices } from './blob-ports.ts';
+import type { BlobCompute } from './blob-tasks.ts';
+import type { Manifest } from './manifest.ts';
+import { PathTable, type PiecePlan, planPiece } from './piece-plan.ts';
+import { type PieceResult, pieceBytes, pieceLayout, type ReadArgument } from './read-pieces.ts';
+import { lostPiece, mayChange, reportFindings, type TriageDeps } from './read-triage.ts';
+import { SharedSlab } from './shared-slab.ts';
+import { type StripeRange, stripeLength } from './stripe-layout.ts';
+import { coalesced } from './task-batcher.ts';
+import { asThemisError } from './task-error.ts';
 
 export interface ReaderDeps extends TriageDeps, Timing {
   readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;

@@ -8,19 +8,19 @@
  * An interrupted repair therefore leaves at worst a surplus copy, which the next one deletes.
  * A sound copy stays until its stripe is whole, because it may make up for a missing fragment.
  */
-import type { WorkMeter } from '../../runtime/background/index.js';
+import type { WorkMeter } from '../../runtime/background/index.ts';
 import {
   assert,
   type ErrorCode,
   isLeaderLost,
   isThemisError,
   ThemisError,
-} from '../../runtime/base/index.js';
-import type { FragmentName } from '../device/index.js';
-import type { FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.js';
-import { fragmentLength, slotBytes, strideOf, stripeLength } from './stripe-layout.js';
-import { chooseTargets, planStripe, type StripePlan } from './stripe-plan.js';
-import { asThemisError } from './task-error.js';
+} from '../../runtime/base/index.ts';
+import type { FragmentName } from '../device/index.ts';
+import type { FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.ts';
+import { fragmentLength, slotBytes, strideOf, stripeLength } from './stripe-layout.ts';
+import { chooseTargets, planStripe, type StripePlan } from './stripe-plan.ts';
+import { asThemisError } from './task-error.ts';
 
 export interface BlobRepairDeps {
   readonly places: Pick<FragmentHosts, 'slab' | 'isSlabShared' | 'stripesAtOnce' | 'tooFew'>;

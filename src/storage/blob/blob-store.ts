@@ -8,28 +8,28 @@
  * which `findGarbage` lists, and never a name without data.
  */
 
-import { assert, Waiters } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { DiskMeter, FileSystem, Timing } from '../../runtime/io/index.js';
-import type { CodingKernel, FragmentReads } from '../../runtime/kernel/index.js';
-import type { FragmentName } from '../device/index.js';
-import { startGeneration } from './blob-generation.js';
-import { type BlobExtent, BlobPins } from './blob-pins.js';
-import type { BlobDevices } from './blob-ports.js';
-import { type ByteRange, clamped, partsOfRange, readInChunks } from './blob-read-stream.js';
-import { BlobReader } from './blob-reader.js';
-import type { BlobWriteStream } from './blob-write-stream.js';
-import type { BlobDraft } from './blob-writer.js';
-import { BlobWrites, closedError, type WritesDeps } from './blob-writes.js';
-import { DirectReader } from './direct-reader.js';
-import { decodeManifest, type Manifest } from './manifest.js';
-import { readFrames } from './read-frames.js';
-import { checkReadable, readStripes } from './read-stripes.js';
-import type { DurableCode } from './redundancy.js';
-import { type SizedExtent, sizedExtent } from './replaced-values.js';
-import { SharedSlab } from './shared-slab.js';
-import { type StripeRange, stripeRanges } from './stripe-layout.js';
-import { SyncReader } from './sync-reader.js';
+import { assert, Waiters } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { DiskMeter, FileSystem, Timing } from '../../runtime/io/index.ts';
+import type { CodingKernel, FragmentReads } from '../../runtime/kernel/index.ts';
+import type { FragmentName } from '../device/index.ts';
+import { startGeneration } from './blob-generation.ts';
+import { type BlobExtent, BlobPins } from './blob-pins.ts';
+import type { BlobDevices } from './blob-ports.ts';
+import { type ByteRange, clamped, partsOfRange, readInChunks } from './blob-read-stream.ts';
+import { BlobReader } from './blob-reader.ts';
+import type { BlobWriteStream } from './blob-write-stream.ts';
+import type { BlobDraft } from './blob-writer.ts';
+import { BlobWrites, closedError, type WritesDeps } from './blob-writes.ts';
+import { DirectReader } from './direct-reader.ts';
+import { decodeManifest, type Manifest } from './manifest.ts';
+import { readFrames } from './read-frames.ts';
+import { checkReadable, readStripes } from './read-stripes.ts';
+import type { DurableCode } from './redundancy.ts';
+import { type SizedExtent, sizedExtent } from './replaced-values.ts';
+import { SharedSlab } from './shared-slab.ts';
+import { type StripeRange, stripeRanges } from './stripe-layout.ts';
+import { SyncReader } from './sync-reader.ts';
 
 /** `memoryBytes` must hold two of the largest stripes. */
 export interface BlobStoreDeps extends Timing, Omit<WritesDeps, 'names' | 'incomplete'> {

@@ -1,17 +1,17 @@
 /** The tasks that compute threads run for blobs. */
 
-import type { ReportWork } from '../../runtime/background/index.js';
-import { nodeClock, nodeFileSystem } from '../../runtime/io/index.js';
-import { loadCodingKernel, loadKernel } from '../../runtime/kernel/index.js';
-import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
-import { encodeStripes } from './encode-stripes.js';
-import { decompressToSlot } from './frames.js';
-import { checkArrived, joinStripe } from './join-stripe.js';
-import { readPieces } from './read-pieces.js';
-import { readBack, rebuildStripes, verifyFragments } from './rebuild-stripes.js';
-import { readScrubNote, writeScrubNote } from './scrub-note.js';
-import { scrubStripes } from './scrub-stripe.js';
-import { TaskContext } from './task-context.js';
+import type { ReportWork } from '../../runtime/background/index.ts';
+import { nodeClock, nodeFileSystem } from '../../runtime/io/index.ts';
+import { loadCodingKernel, loadKernel } from '../../runtime/kernel/index.ts';
+import { type Outcome, outcomeOf } from '../../runtime/pool/index.ts';
+import { encodeStripes } from './encode-stripes.ts';
+import { decompressToSlot } from './frames.ts';
+import { checkArrived, joinStripe } from './join-stripe.ts';
+import { readPieces } from './read-pieces.ts';
+import { readBack, rebuildStripes, verifyFragments } from './rebuild-stripes.ts';
+import { readScrubNote, writeScrubNote } from './scrub-note.ts';
+import { scrubStripes } from './scrub-stripe.ts';
+import { TaskContext } from './task-context.ts';
 
 /** Argument and result of every task. */
 export type BlobTasks = {

@@ -2,9 +2,9 @@
  * Writes a value in chunks at constant memory: a full stripe is copied to the slab as soon as there
  * is room. `write` resolves when its chunk is buffered, which gives backpressure.
  */
-import { ThemisError, Waiters } from '../../runtime/base/index.js';
-import type { BlobDraft, BlobWriter, PartSource } from './blob-writer.js';
-import { abortedStream } from './stream-limiter.js';
+import { ThemisError, Waiters } from '../../runtime/base/index.ts';
+import type { BlobDraft, BlobWriter, PartSource } from './blob-writer.ts';
+import { abortedStream } from './stream-limiter.ts';
 
 type WriteStreamState =
   | { readonly kind: 'open' }

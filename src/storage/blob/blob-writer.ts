@@ -9,17 +9,17 @@
  * of a failed or abandoned value are deleted, including those that a slow device writes later.
  */
 
-import { assert, Deferred, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { FragmentName } from '../device/index.js';
-import type { WriteDevices } from './blob-ports.js';
-import type { DeviceChoice } from './device-choice.js';
-import { checkBlobLength, encodeManifest, type Manifest } from './manifest.js';
-import type { DurableCode } from './redundancy.js';
-import type { SharedSlab } from './shared-slab.js';
-import type { Withdraw } from './slab-allocator.js';
-import type { StripeEncoder } from './stripe-encoder.js';
+import { assert, Deferred, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { FragmentName } from '../device/index.ts';
+import type { WriteDevices } from './blob-ports.ts';
+import type { DeviceChoice } from './device-choice.ts';
+import { checkBlobLength, encodeManifest, type Manifest } from './manifest.ts';
+import type { DurableCode } from './redundancy.ts';
+import type { SharedSlab } from './shared-slab.ts';
+import type { Withdraw } from './slab-allocator.ts';
+import type { StripeEncoder } from './stripe-encoder.ts';
 import {
   fillSlot,
   framesOf,
@@ -27,8 +27,8 @@ import {
   slotBytes,
   stripeCount,
   sumOf,
-} from './stripe-layout.js';
-import { type StripeListener, StripeWrite } from './stripe-write.js';
+} from './stripe-layout.ts';
+import { type StripeListener, StripeWrite } from './stripe-write.ts';
 
 /** A durable value that the log does not reference yet. */
 export interface BlobDraft {

@@ -3,27 +3,27 @@
  * detects slow devices. Callers bound the number of waiting values; streams queue here.
  */
 
-import { assert, harmless, malformed, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { RandomStream, TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { BlobNames } from './blob-generation.js';
-import type { BlobCompute } from './blob-tasks.js';
-import { BlobWriteStream } from './blob-write-stream.js';
+import { assert, harmless, malformed, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { RandomStream, TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { BlobNames } from './blob-generation.ts';
+import type { BlobCompute } from './blob-tasks.ts';
+import { BlobWriteStream } from './blob-write-stream.ts';
 import {
   type BlobDraft,
   BlobWriter,
   type PartSource,
   type WriterDeps,
   type WriterListener,
-} from './blob-writer.js';
-import { DeviceChoice } from './device-choice.js';
-import { checkBlobLength, type Manifest } from './manifest.js';
-import type { DurableCode } from './redundancy.js';
-import { SharedSlab } from './shared-slab.js';
-import { StreamLimiter } from './stream-limiter.js';
-import { StripeEncoder } from './stripe-encoder.js';
-import { fullStripeBytes, layoutOf } from './stripe-layout.js';
-import { tooFewDevices } from './stripe-write.js';
+} from './blob-writer.ts';
+import { DeviceChoice } from './device-choice.ts';
+import { checkBlobLength, type Manifest } from './manifest.ts';
+import type { DurableCode } from './redundancy.ts';
+import { SharedSlab } from './shared-slab.ts';
+import { StreamLimiter } from './stream-limiter.ts';
+import { StripeEncoder } from './stripe-encoder.ts';
+import { fullStripeBytes, layoutOf } from './stripe-layout.ts';
+import { tooFewDevices } from './stripe-write.ts';
 
 export interface WritesDeps
   extends Pick<WriterDeps, 'devices' | 'kernel' | 'compresses' | 'incomplete'> {

@@ -2,10 +2,10 @@
  * Reads the catalog in pages, or by single blobs. Concurrent lookups of nearby numbers share one
  * read of the state, which costs as much for one blob as for a hundred.
  */
-import { limits } from '../../runtime/config/index.js';
-import type { BlobEntry } from '../state/index.js';
-import type { BlobListing } from './blob-ports.js';
-import { TaskBatcher } from './task-batcher.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { BlobEntry } from '../state/index.ts';
+import type { BlobListing } from './blob-ports.ts';
+import { TaskBatcher } from './task-batcher.ts';
 
 /** The entries after the blob `first`, in pages of `surveyBatch`. */
 export async function* catalogPages(

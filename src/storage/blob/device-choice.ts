@@ -2,8 +2,8 @@
  * Selects the devices for writes. A slow device is avoided until it answers, as long as enough
  * others are usable.
  */
-import type { BlobDevices, BlobDeviceView } from './blob-ports.js';
-import type { ZoneOf } from './fragment-placement.js';
+import type { BlobDevices, BlobDeviceView } from './blob-ports.ts';
+import type { ZoneOf } from './fragment-placement.ts';
 
 export class DeviceChoice {
   readonly #devices: Pick<BlobDevices, 'devices'>;

@@ -1,28 +1,28 @@
 /** FragmentHosts over the devices of a plain store. All reads run in compute threads. */
-import type { ReportWork, WorkMeter } from '../../runtime/background/index.js';
-import { must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { RandomStream } from '../../runtime/io/index.js';
+import type { ReportWork, WorkMeter } from '../../runtime/background/index.ts';
+import { must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { RandomStream } from '../../runtime/io/index.ts';
 import type {
   FragmentLocation,
   FragmentName,
   FragmentRead,
   VolumeExtent,
   WrittenFragment,
-} from '../device/index.js';
-import type { RepairDevices } from './blob-ports.js';
-import type { BlobCompute } from './blob-tasks.js';
-import type { CatalogValue, FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.js';
-import { digestOf, type Manifest } from './manifest.js';
-import type { FragmentFinding } from './read-pieces.js';
-import { isSamePlace } from './read-triage.js';
-import { type PlannedStripe, type StripeRebuild, stripesToRebuild } from './rebuild-stripes.js';
-import type { RepairMetrics } from './repair-metrics.js';
-import type { StripeToCheck } from './scrub-stripe.js';
-import type { PlaceFacts } from './shard-health-report.js';
-import { SharedSlab } from './shared-slab.js';
-import { slotBytes, stripeLength } from './stripe-layout.js';
-import { TaskBatcher } from './task-batcher.js';
+} from '../device/index.ts';
+import type { RepairDevices } from './blob-ports.ts';
+import type { BlobCompute } from './blob-tasks.ts';
+import type { CatalogValue, FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.ts';
+import { digestOf, type Manifest } from './manifest.ts';
+import type { FragmentFinding } from './read-pieces.ts';
+import { isSamePlace } from './read-triage.ts';
+import { type PlannedStripe, type StripeRebuild, stripesToRebuild } from './rebuild-stripes.ts';
+import type { RepairMetrics } from './repair-metrics.ts';
+import type { StripeToCheck } from './scrub-stripe.ts';
+import type { PlaceFacts } from './shard-health-report.ts';
+import { SharedSlab } from './shared-slab.ts';
+import { slotBytes, stripeLength } from './stripe-layout.ts';
+import { TaskBatcher } from './task-batcher.ts';
 
 export interface DeviceFragmentHostsDeps {
   readonly devices: RepairDevices;

@@ -3,31 +3,31 @@
  * and the states of devices. A device is healthy only after a full survey finds nothing missing.
  */
 
-import type { WorkMeter } from '../../runtime/background/index.js';
-import { harmless, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { EventLog } from '../../runtime/events/index.js';
-import type { FragmentName } from '../device/index.js';
-import type { BlobEntry } from '../state/index.js';
-import type { BlobListing, RepairDeviceView } from './blob-ports.js';
-import { catalogPages } from './catalog-lookup.js';
+import type { WorkMeter } from '../../runtime/background/index.ts';
+import { harmless, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { EventLog } from '../../runtime/events/index.ts';
+import type { FragmentName } from '../device/index.ts';
+import type { BlobEntry } from '../state/index.ts';
+import type { BlobListing, RepairDeviceView } from './blob-ports.ts';
+import { catalogPages } from './catalog-lookup.ts';
 import {
   DeviceFragmentHosts,
   type DeviceFragmentHostsDeps,
   type ScrubbedStripe,
   slotBytesOf,
   type ValueStripe,
-} from './device-fragment-hosts.js';
-import { HotSpares } from './hot-spare.js';
-import type { Manifest } from './manifest.js';
-import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
-import { shardId, showRedundancy } from './repair-metrics.js';
-import { allBlobs, type RepairOutcomes } from './repair-watch.js';
-import { Scrub, type ScrubStep, scheduled } from './scrub.js';
-import type { ScrubNote } from './scrub-note.js';
-import type { ShardHealthReport } from './shard-health-report.js';
-import { ShardRepair, type ShardRepairDeps } from './shard-repair.js';
-import { stripeCount } from './stripe-layout.js';
+} from './device-fragment-hosts.ts';
+import { HotSpares } from './hot-spare.ts';
+import type { Manifest } from './manifest.ts';
+import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.ts';
+import { shardId, showRedundancy } from './repair-metrics.ts';
+import { allBlobs, type RepairOutcomes } from './repair-watch.ts';
+import { Scrub, type ScrubStep, scheduled } from './scrub.ts';
+import type { ScrubNote } from './scrub-note.ts';
+import type { ShardHealthReport } from './shard-health-report.ts';
+import { ShardRepair, type ShardRepairDeps } from './shard-repair.ts';
+import { stripeCount } from './stripe-layout.ts';
 
 export interface DeviceRepairDeps
   extends DeviceFragmentHostsDeps,

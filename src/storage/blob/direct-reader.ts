@@ -8,20 +8,20 @@
  * never returned, since a task may still write to it; at most `tasksMax` of libuv's threads are in
  * use, even if devices hang.
  */
-import { must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type TimerHandle, type Timers, unlessRefused } from '../../runtime/io/index.js';
+import { must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type TimerHandle, type Timers, unlessRefused } from '../../runtime/io/index.ts';
 import {
   type FragmentReads,
   fragmentRowNumbers,
   LostShards,
   writeFragmentRow,
   writeRebuild,
-} from '../../runtime/kernel/index.js';
-import type { BlobDevices } from './blob-ports.js';
-import type { Manifest } from './manifest.js';
-import { fragmentLength, type StripeRange, stripeLength } from './stripe-layout.js';
-import { coalesced } from './task-batcher.js';
+} from '../../runtime/kernel/index.ts';
+import type { BlobDevices } from './blob-ports.ts';
+import type { Manifest } from './manifest.ts';
+import { fragmentLength, type StripeRange, stripeLength } from './stripe-layout.ts';
+import { coalesced } from './task-batcher.ts';
 
 export interface DirectReaderDeps {
   readonly reads: FragmentReads;

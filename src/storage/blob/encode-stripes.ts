@@ -2,12 +2,12 @@
  * Encodes stripes in place in the slab: compression, padding, parity, block checksums and headers.
  * Each fragment is then written to its device unchanged.
  */
-import { limits } from '../../runtime/config/index.js';
-import type { Slab } from '../../runtime/kernel/index.js';
-import { sealFragment } from '../device/index.js';
-import { compressStripe } from './frames.js';
-import { fragmentLength, frameCount, type StripeInSlot, strideOf, sumOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-context.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { Slab } from '../../runtime/kernel/index.ts';
+import { sealFragment } from '../device/index.ts';
+import { compressStripe } from './frames.ts';
+import { fragmentLength, frameCount, type StripeInSlot, strideOf, sumOf } from './stripe-layout.ts';
+import type { PostedSlab, TaskContext } from './task-context.ts';
 
 /** Its length is at least 1. */
 export interface StripeToEncode extends StripeInSlot {

@@ -3,14 +3,14 @@
  * (device-fragment-hosts.ts) or the nodes of a cluster (replica/values/cluster-fragment-hosts.ts).
  * A place is a failure domain, so each fragment of a stripe belongs on a different place.
  */
-import type { WorkMeter } from '../../runtime/background/index.js';
-import type { ThemisError } from '../../runtime/base/index.js';
-import type { FragmentName } from '../device/index.js';
-import type { ZoneOf } from './fragment-placement.js';
-import type { Manifest } from './manifest.js';
-import type { Code } from './redundancy.js';
-import type { PlaceFacts } from './shard-health-report.js';
-import type { SharedSlab } from './shared-slab.js';
+import type { WorkMeter } from '../../runtime/background/index.ts';
+import type { ThemisError } from '../../runtime/base/index.ts';
+import type { FragmentName } from '../device/index.ts';
+import type { ZoneOf } from './fragment-placement.ts';
+import type { Manifest } from './manifest.ts';
+import type { Code } from './redundancy.ts';
+import type { PlaceFacts } from './shard-health-report.ts';
+import type { SharedSlab } from './shared-slab.ts';
 
 export interface FragmentCopy {
   readonly place: number;

@@ -1,5 +1,5 @@
 /** Assigns the fragments of a stripe to devices. The manifest does not record the placement. */
-import type { DurableCode } from './redundancy.js';
+import type { DurableCode } from './redundancy.ts';
 
 /** Device number for a fragment that is not written. */
 export const nowhere = -1;

@@ -7,9 +7,9 @@
  * The manifest has the stored length of each frame. A frame of its full length is not compressed.
  * Parity and checksums cover the stored bytes, so repair and scrub never decompress.
  */
-import { KiB, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { decompressInto, type Kernel } from '../../runtime/kernel/index.js';
+import { KiB, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { decompressInto, type Kernel } from '../../runtime/kernel/index.ts';
 import {
   fillSlot,
   fragmentLength,
@@ -19,8 +19,8 @@ import {
   slotBytes,
   strideOf,
   sumOf,
-} from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-context.js';
+} from './stripe-layout.ts';
+import type { PostedSlab, TaskContext } from './task-context.ts';
 
 /** A stripe whose data fragments are filled with `length` bytes of the value. */
 type FilledStripe = Omit<StripeInSlot, 'blob' | 'stripe'>;

@@ -9,11 +9,11 @@
  * - A spare is used only while a device is needed, so one failure does not use one at every open.
  * - Device numbers are never reused, and only working devices are written to.
  */
-import { assert, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { RepairDevices, RepairDeviceView } from './blob-ports.js';
-import { asThemisError } from './task-error.js';
+import { assert, type ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { RepairDevices, RepairDeviceView } from './blob-ports.ts';
+import { asThemisError } from './task-error.ts';
 
 export interface HotSpareDeps {
   readonly devices: RepairDevices;

@@ -19,11 +19,11 @@
  * May import: base, config, io, telemetry, kernel, pool, device, state.
  */
 
-export type { BlobNames } from './blob-generation.js';
-export { type BlobExtent, BlobPins } from './blob-pins.js';
-export type { BlobDevices, WriteDevices } from './blob-ports.js';
-export { type ByteRange, partsOfRange, readInChunks } from './blob-read-stream.js';
-export { BlobStore } from './blob-store.js';
+export type { BlobNames } from './blob-generation.ts';
+export { type BlobExtent, BlobPins } from './blob-pins.ts';
+export type { BlobDevices, WriteDevices } from './blob-ports.ts';
+export { type ByteRange, partsOfRange, readInChunks } from './blob-read-stream.ts';
+export { BlobStore } from './blob-store.ts';
 export {
   type BlobCompute,
   type BlobMessage,
@@ -32,30 +32,30 @@ export {
   inlineCompute,
   isBlobMessage,
   runBlobTask,
-} from './blob-tasks.js';
-export type { BlobWriteStream } from './blob-write-stream.js';
-export type { BlobDraft } from './blob-writer.js';
-export { BlobWrites } from './blob-writes.js';
-export { DeviceRepair } from './device-repair.js';
+} from './blob-tasks.ts';
+export type { BlobWriteStream } from './blob-write-stream.ts';
+export type { BlobDraft } from './blob-writer.ts';
+export { BlobWrites } from './blob-writes.ts';
+export { DeviceRepair } from './device-repair.ts';
 export type {
   CatalogValue,
   FragmentCopy,
   FragmentHosts,
   LocatedValue,
   PlaceZones,
-} from './fragment-hosts.js';
-export { chunksOfKey, namingKey, namingWrittenKey, quotedKey, valueOfKey } from './lost-value.js';
-export { decodeManifest, digestOf, lengthOf, type Manifest, nonceBytes } from './manifest.js';
-export { readFrames } from './read-frames.js';
-export { isSamePlace } from './read-triage.js';
+} from './fragment-hosts.ts';
+export { chunksOfKey, namingKey, namingWrittenKey, quotedKey, valueOfKey } from './lost-value.ts';
+export { decodeManifest, digestOf, lengthOf, type Manifest, nonceBytes } from './manifest.ts';
+export { readFrames } from './read-frames.ts';
+export { isSamePlace } from './read-triage.ts';
 export {
   type Code,
   codeOfRedundancy,
   type DurableCode,
   durableCode,
   RedundancyRules,
-} from './redundancy.js';
-export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
+} from './redundancy.ts';
+export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.ts';
 export {
   defineRepairMetrics,
   type RepairCounts,
@@ -63,23 +63,23 @@ export {
   repairCountsOf,
   shardId,
   showRedundancy,
-} from './repair-metrics.js';
+} from './repair-metrics.ts';
 export {
   ReplacedValues,
   replacedBytesMax,
   type SizedExtent,
   type SizedValue,
   sizedExtent,
-} from './replaced-values.js';
-export { Scrub, type ScrubStep } from './scrub.js';
+} from './replaced-values.ts';
+export { Scrub, type ScrubStep } from './scrub.ts';
 export {
   type ShardHealthReport,
   type ShardStatus,
   sumOfReports,
-} from './shard-health-report.js';
-export { ShardRepair } from './shard-repair.js';
-export { SharedSlab } from './shared-slab.js';
-export { abortedStream } from './stream-limiter.js';
+} from './shard-health-report.ts';
+export { ShardRepair } from './shard-repair.ts';
+export { SharedSlab } from './shared-slab.ts';
+export { abortedStream } from './stream-limiter.ts';
 export {
   deviceBytes,
   fragmentLength,
@@ -90,7 +90,7 @@ export {
   strideOf,
   stripeCount,
   stripeLength,
-} from './stripe-layout.js';
-export { SyncReader } from './sync-reader.js';
-export { TaskContext } from './task-context.js';
-export { asThemisError } from './task-error.js';
+} from './stripe-layout.ts';
+export { SyncReader } from './sync-reader.ts';
+export { TaskContext } from './task-context.ts';
+export { asThemisError } from './task-error.ts';

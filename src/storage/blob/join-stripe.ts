@@ -2,11 +2,11 @@
  * Compute tasks for fragments received from other nodes: verify them in the slab, and reconstruct
  * the wanted ones.
  */
-import { assert, must } from '../../runtime/base/index.js';
-import { type ExpectedFragment, type FragmentHeader, judgeFragment } from '../device/index.js';
-import { type BufferedStripe, makeWanted } from './rebuild-stripes.js';
-import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-context.js';
+import { assert, must } from '../../runtime/base/index.ts';
+import { type ExpectedFragment, type FragmentHeader, judgeFragment } from '../device/index.ts';
+import { type BufferedStripe, makeWanted } from './rebuild-stripes.ts';
+import { fragmentLength, strideOf } from './stripe-layout.ts';
+import type { PostedSlab, TaskContext } from './task-context.ts';
 
 /** `wanted` must be empty unless `data` fragments are present. */
 export interface JoinArgument extends BufferedStripe {

@@ -1,6 +1,6 @@
 /** Adds keys to errors about lost and late values; fragments carry only the blob number. */
-import { bufferOf, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { bufferOf, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 export function quotedKey(key: Uint8Array): string {
   const text = JSON.stringify(bufferOf(key).toString('utf8', 0, limits.lostKeyBytesMax));

@@ -27,11 +27,11 @@
  *
  * Example: 1 MiB under 4 + 2 is one stripe with 6 digests: 76 bytes. 4 GiB: 24,628 bytes.
  */
-import { must, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { blobOffset } from '../state/index.js';
-import { type BlobLayout, frameCount, slotBytes, stripeCount } from './stripe-layout.js';
+import { must, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { blobOffset } from '../state/index.ts';
+import { type BlobLayout, frameCount, slotBytes, stripeCount } from './stripe-layout.ts';
 
 export const nonceBytes = 8;
 

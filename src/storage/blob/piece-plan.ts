@@ -1,9 +1,9 @@
 /** Resolves a part of a stripe to files and offsets for a reading thread. */
-import type { FragmentLocation } from '../device/index.js';
-import type { BlobDevices } from './blob-ports.js';
-import type { Manifest } from './manifest.js';
-import type { Piece } from './read-pieces.js';
-import { type StripeRange, stripeLength } from './stripe-layout.js';
+import type { FragmentLocation } from '../device/index.ts';
+import type { BlobDevices } from './blob-ports.ts';
+import type { Manifest } from './manifest.ts';
+import type { Piece } from './read-pieces.ts';
+import { type StripeRange, stripeLength } from './stripe-layout.ts';
 
 /** The volume files of one task, each once, with their devices. */
 export class PathTable {

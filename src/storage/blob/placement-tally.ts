@@ -1,7 +1,7 @@
 /** Sums up where a survey finds the fragments of a shard's values on the nodes of a cluster. */
-import { criticalZones } from '../../runtime/base/index.js';
-import type { LocatedValue } from './fragment-hosts.js';
-import { fragmentStride, stripeCount } from './stripe-layout.js';
+import { criticalZones } from '../../runtime/base/index.ts';
+import type { LocatedValue } from './fragment-hosts.ts';
+import { fragmentStride, stripeCount } from './stripe-layout.ts';
 
 export class PlacementTally {
   /** By zone: the values of which it holds more fragments than a stripe can lose. */

@@ -1,10 +1,10 @@
 /** Reads ranges of a compressed value: the stored frames that they touch, then their bytes. */
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { BlobCompute } from './blob-tasks.js';
-import { decompressFrames } from './frames.js';
-import type { Manifest } from './manifest.js';
-import { readStripes } from './read-stripes.js';
-import type { SharedSlab } from './shared-slab.js';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { BlobCompute } from './blob-tasks.ts';
+import { decompressFrames } from './frames.ts';
+import type { Manifest } from './manifest.ts';
+import { readStripes } from './read-stripes.ts';
+import type { SharedSlab } from './shared-slab.ts';
 import {
   frameBytes,
   frameCount,
@@ -12,7 +12,7 @@ import {
   type StripeRange,
   sumOf,
   valueLength,
-} from './stripe-layout.js';
+} from './stripe-layout.ts';
 
 export interface FrameReadDeps {
   readonly kernel: Kernel;

@@ -10,9 +10,9 @@
  *
  * Invariant: the bytes of an `ok` piece were verified, or computed from verified bytes.
  */
-import { assert, must } from '../../runtime/base/index.js';
-import type { Slab } from '../../runtime/kernel/index.js';
-import type { FragmentFailure } from '../device/index.js';
+import { assert, must } from '../../runtime/base/index.ts';
+import type { Slab } from '../../runtime/kernel/index.ts';
+import type { FragmentFailure } from '../device/index.ts';
 import {
   type FragmentRange,
   fragmentLength,
@@ -20,8 +20,8 @@ import {
   type StripeInSlot,
   type StripeRange,
   strideOf,
-} from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-context.js';
+} from './stripe-layout.ts';
+import type { PostedSlab, TaskContext } from './task-context.ts';
 
 /** A part of one stripe of a value. */
 export interface Piece extends StripeInSlot, StripeRange {

@@ -1,9 +1,9 @@
 /** Reads several stripes of a value into one buffer, a few at a time. */
-import { inParallel, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { BlobReader } from './blob-reader.js';
-import type { Manifest } from './manifest.js';
-import type { StripeRange } from './stripe-layout.js';
+import { inParallel, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { BlobReader } from './blob-reader.ts';
+import type { Manifest } from './manifest.ts';
+import type { StripeRange } from './stripe-layout.ts';
 
 export function checkReadable(bytes: number): void {
   if (bytes <= limits.blobReadBytesMax) return;

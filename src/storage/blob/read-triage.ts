@@ -1,9 +1,9 @@
 /** Classifies the failures of a read: damaged, moved meanwhile, or lost. */
-import { ThemisError } from '../../runtime/base/index.js';
-import type { FragmentLocation, FragmentName } from '../device/index.js';
-import type { BlobDevices } from './blob-ports.js';
-import type { PiecePlan } from './piece-plan.js';
-import type { FragmentFinding } from './read-pieces.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import type { FragmentLocation, FragmentName } from '../device/index.ts';
+import type { BlobDevices } from './blob-ports.ts';
+import type { PiecePlan } from './piece-plan.ts';
+import type { FragmentFinding } from './read-pieces.ts';
 
 export interface TriageDeps {
   readonly devices: Pick<BlobDevices, 'locate' | 'reportReadFailure'>;

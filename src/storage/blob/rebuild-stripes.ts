@@ -6,20 +6,20 @@
  * Invariant: only verified bytes are used, and a rebuilt fragment has the digest in the manifest or
  * is reported as inconsistent.
  */
-import { assert, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Slab } from '../../runtime/kernel/index.js';
+import { assert, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Slab } from '../../runtime/kernel/index.ts';
 import {
   type FragmentHeader,
   type FragmentRead,
   type PlacedFragment,
   sealFragment,
   type WrittenFragment,
-} from '../device/index.js';
-import type { FragmentFinding } from './read-pieces.js';
-import type { StripeToCheck } from './scrub-stripe.js';
-import { fragmentLength, type StripeInSlot, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-context.js';
+} from '../device/index.ts';
+import type { FragmentFinding } from './read-pieces.ts';
+import type { StripeToCheck } from './scrub-stripe.ts';
+import { fragmentLength, type StripeInSlot, strideOf } from './stripe-layout.ts';
+import type { PostedSlab, TaskContext } from './task-context.ts';
 
 /** Its slot holds the whole stripe, headers included. */
 export interface BufferedStripe extends StripeInSlot {

@@ -2,8 +2,8 @@
  * Redundancy modes of a store or a key prefix. Each is a code of `data` + `parity` fragments, any
  * `data` of which restore the value: NONE is 1 + 0, MIRROR of n copies 1 + (n - 1), PARITY k + m.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits, type RedundancyOption } from '../../runtime/config/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits, type RedundancyOption } from '../../runtime/config/index.ts';
 
 /** Fragments of a stripe. */
 export interface Code {

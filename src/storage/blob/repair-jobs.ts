@@ -1,8 +1,8 @@
 /** Requested repairs and scrubs: their progress, time left and result. */
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { asThemisError } from './task-error.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { asThemisError } from './task-error.ts';
 
 export type RepairRequest =
   /** `shard` limits the job to one shard of a cluster. */

@@ -1,6 +1,6 @@
 /** Metrics of repair and scrub. */
-import { type Gauge, logLinearBounds, type MetricsArena } from '../../runtime/telemetry/index.js';
-import { type ShardStatus, statusCodes } from './shard-health-report.js';
+import { type Gauge, logLinearBounds, type MetricsArena } from '../../runtime/telemetry/index.ts';
+import { type ShardStatus, statusCodes } from './shard-health-report.ts';
 
 /**
  * The label `spare`: how many more fragments a document can lose. The set is fixed for all codes.

@@ -11,8 +11,8 @@
  */
 
 import TinyQueue from 'tinyqueue';
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 interface QueuedBlob {
   readonly blob: number;

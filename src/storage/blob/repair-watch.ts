@@ -1,5 +1,5 @@
 /** Collects for one job the outcomes of repairs in a range of values, whatever started them. */
-import { type ThemisError, Waiters } from '../../runtime/base/index.js';
+import { type ThemisError, Waiters } from '../../runtime/base/index.ts';
 
 /** Values with `after < blob <= last`. */
 export interface BlobRange {

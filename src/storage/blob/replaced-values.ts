@@ -5,13 +5,13 @@
  * loses its oldest changes first. No file lists them. After a restart, the unreferenced values on
  * the devices take their place. Repair ignores them.
  */
-import { lowerBound } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { DeviceView } from '../device/index.js';
-import type { BlobExtent } from './blob-pins.js';
-import type { Manifest } from './manifest.js';
-import { deviceBytes, stripeCount } from './stripe-layout.js';
+import { lowerBound } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../runtime/io/index.ts';
+import type { DeviceView } from '../device/index.ts';
+import type { BlobExtent } from './blob-pins.ts';
+import type { Manifest } from './manifest.ts';
+import { deviceBytes, stripeCount } from './stripe-layout.ts';
 
 export interface SizedValue {
   readonly blob: number;

@@ -24,12 +24,12 @@ import {
   readU64,
   viewOf,
   writeU64,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { unchangedFiles } from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { readTwin, writeTwin } from '../device/index.js';
-import type { TaskContext } from './task-context.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { unchangedFiles } from '../../runtime/io/index.ts';
+import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { readTwin, writeTwin } from '../device/index.ts';
+import type { TaskContext } from './task-context.ts';
 
 const format: BlockFormat = { magic: 'THEMISSC', version: 1 };
 

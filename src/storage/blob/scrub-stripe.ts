@@ -1,10 +1,10 @@
 /** The compute task of the scrub: verifies every fragment of some stripes, and their parity. */
-import { must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { PlacedFragment, VolumeExtent } from '../device/index.js';
-import type { FragmentFinding } from './read-pieces.js';
-import { fragmentLength, type StripeInSlot, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-context.js';
+import { must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { PlacedFragment, VolumeExtent } from '../device/index.ts';
+import type { FragmentFinding } from './read-pieces.ts';
+import { fragmentLength, type StripeInSlot, strideOf } from './stripe-layout.ts';
+import type { PostedSlab, TaskContext } from './task-context.ts';
 
 /** Its slot holds the whole stripe, headers included. */
 export interface StripeToCheck extends StripeInSlot {

@@ -12,12 +12,12 @@ import {
   type BackgroundScheduler,
   RateLimit,
   type WorkMeter,
-} from '../../runtime/background/index.js';
-import type { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import type { ScrubNote } from './scrub-note.js';
-import { asThemisError } from './task-error.js';
+} from '../../runtime/background/index.ts';
+import type { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
+import type { ScrubNote } from './scrub-note.ts';
+import { asThemisError } from './task-error.ts';
 
 export interface ScrubStep {
   /** The position from which an interrupted pass resumes. */

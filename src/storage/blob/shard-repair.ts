@@ -13,28 +13,28 @@ import type {
   BackgroundPass,
   BackgroundScheduler,
   WorkMeter,
-} from '../../runtime/background/index.js';
-import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { EventRecorder } from '../../runtime/events/index.js';
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { BlobEntry } from '../state/index.js';
-import type { BlobListing, RepairBlobs } from './blob-ports.js';
-import { repairStripes } from './blob-repair.js';
-import { CatalogLookup, catalogPages } from './catalog-lookup.js';
-import type { CatalogValue, FragmentHosts, LocatedValue } from './fragment-hosts.js';
-import { namingKey, quotedKey } from './lost-value.js';
-import { decodeManifest, type Manifest } from './manifest.js';
-import { PlacementTally } from './placement-tally.js';
-import type { Code } from './redundancy.js';
-import type { RepairMetrics } from './repair-metrics.js';
-import { RepairQueue } from './repair-queue.js';
-import { type BlobRange, isInRange, type RepairOutcomes, RepairWatch } from './repair-watch.js';
-import { healthReport, type ShardHealthReport } from './shard-health-report.js';
-import { deviceBytes } from './stripe-layout.js';
-import { planValue, type StripePlan } from './stripe-plan.js';
-import { asThemisError } from './task-error.js';
+} from '../../runtime/background/index.ts';
+import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { EventRecorder } from '../../runtime/events/index.ts';
+import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { BlobEntry } from '../state/index.ts';
+import type { BlobListing, RepairBlobs } from './blob-ports.ts';
+import { repairStripes } from './blob-repair.ts';
+import { CatalogLookup, catalogPages } from './catalog-lookup.ts';
+import type { CatalogValue, FragmentHosts, LocatedValue } from './fragment-hosts.ts';
+import { namingKey, quotedKey } from './lost-value.ts';
+import { decodeManifest, type Manifest } from './manifest.ts';
+import { PlacementTally } from './placement-tally.ts';
+import type { Code } from './redundancy.ts';
+import type { RepairMetrics } from './repair-metrics.ts';
+import { RepairQueue } from './repair-queue.ts';
+import { type BlobRange, isInRange, type RepairOutcomes, RepairWatch } from './repair-watch.ts';
+import { healthReport, type ShardHealthReport } from './shard-health-report.ts';
+import { deviceBytes } from './stripe-layout.ts';
+import { planValue, type StripePlan } from './stripe-plan.ts';
+import { asThemisError } from './task-error.ts';
 
 export interface ShardRepairDeps extends Timing {
   readonly shardId: string;

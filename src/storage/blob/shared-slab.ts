@@ -3,10 +3,10 @@
  * buffers between threads would save a copy but cost more: V8 frees memory from another thread only
  * in full collections, about every 64 MiB.
  */
-import type { RandomStream } from '../../runtime/io/index.js';
-import { Slab } from '../../runtime/kernel/index.js';
-import { SlabAllocator } from './slab-allocator.js';
-import type { PostedSlab } from './task-context.js';
+import type { RandomStream } from '../../runtime/io/index.ts';
+import { Slab } from '../../runtime/kernel/index.ts';
+import { SlabAllocator } from './slab-allocator.ts';
+import type { PostedSlab } from './task-context.ts';
 
 export class SharedSlab extends SlabAllocator {
   readonly #random: RandomStream;

@@ -4,8 +4,8 @@
  * Invariants: allocations are disjoint; free extents are never adjacent; requests are served in
  * order, so a large one does not starve behind small ones.
  */
-import { alignUp, assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { alignUp, assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 interface Extent {
   offset: number;

@@ -1,6 +1,6 @@
 /** Bounds concurrent streams; further ones wait in the order of their calls. */
-import { Deferred, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { Deferred, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 export class StreamLimiter {
   #running = 0;

@@ -1,10 +1,10 @@
 /** Encodes stripes in compute threads; waiting stripes share a task. */
-import type { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { BlobCompute } from './blob-tasks.js';
-import { type EncodeArgument, resultWords, type StripeToEncode } from './encode-stripes.js';
-import { TaskBatcher } from './task-batcher.js';
-import { asThemisError } from './task-error.js';
+import type { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { BlobCompute } from './blob-tasks.ts';
+import { type EncodeArgument, resultWords, type StripeToEncode } from './encode-stripes.ts';
+import { TaskBatcher } from './task-batcher.ts';
+import { asThemisError } from './task-error.ts';
 
 export class StripeEncoder {
   readonly #batcher: TaskBatcher<StripeToEncode, Uint32Array>;

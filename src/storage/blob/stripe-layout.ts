@@ -15,9 +15,9 @@
  * In the slab a stripe is a slot of k + m strides: fragment i from slot + i x stride on, a page for
  * its header, then its data, then zeros up to the next page: as it lies on its device.
  */
-import { alignUp, assert, KiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Code } from './redundancy.js';
+import { alignUp, assert, KiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Code } from './redundancy.ts';
 
 /** Fragments are whole cache lines long, so that kernels have no remainder to handle. */
 const fragmentStep = 64;

@@ -9,10 +9,10 @@
  * A stripe with that spread moves a fragment to a much emptier place, if the spread stays as even.
  */
 
-import { assert, must } from '../../runtime/base/index.js';
-import type { FragmentCopy, LocatedValue, PlaceZones } from './fragment-hosts.js';
-import { crowdOf, leastCrowded, oneZone } from './fragment-placement.js';
-import { fragmentStride, stripeCount } from './stripe-layout.js';
+import { assert, must } from '../../runtime/base/index.ts';
+import type { FragmentCopy, LocatedValue, PlaceZones } from './fragment-hosts.ts';
+import { crowdOf, leastCrowded, oneZone } from './fragment-placement.ts';
+import { fragmentStride, stripeCount } from './stripe-layout.ts';
 
 export interface FragmentPlan {
   readonly number: number;

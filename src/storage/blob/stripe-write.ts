@@ -6,13 +6,13 @@
  *                    \-> insufficient: too many devices refused
  */
 
-import { assert, must, ThemisError } from '../../runtime/base/index.js';
-import type { FragmentMemory, FragmentName } from '../device/index.js';
-import type { WriteDevices } from './blob-ports.js';
-import type { DeviceChoice } from './device-choice.js';
-import { leastCrowded, nowhere, placeFragments } from './fragment-placement.js';
-import type { DurableCode } from './redundancy.js';
-import { fragmentLength, strideOf } from './stripe-layout.js';
+import { assert, must, ThemisError } from '../../runtime/base/index.ts';
+import type { FragmentMemory, FragmentName } from '../device/index.ts';
+import type { WriteDevices } from './blob-ports.ts';
+import type { DeviceChoice } from './device-choice.ts';
+import { leastCrowded, nowhere, placeFragments } from './fragment-placement.ts';
+import type { DurableCode } from './redundancy.ts';
+import { fragmentLength, strideOf } from './stripe-layout.ts';
 
 export interface StripeDeps {
   readonly devices: Pick<WriteDevices, 'append' | 'canWithdraw'>;

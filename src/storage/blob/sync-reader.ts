@@ -1,15 +1,15 @@
 /** Synchronous reads: runs the reading task in the calling thread. */
-import { assert, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { ReaderDeps } from './blob-reader.js';
-import type { Manifest } from './manifest.js';
-import { PathTable, planPiece } from './piece-plan.js';
-import { decompressSpan, spanOf } from './read-frames.js';
-import { pieceLayout, readPieces } from './read-pieces.js';
-import { checkReadable } from './read-stripes.js';
-import { lostPiece, mayChange, reportFindings } from './read-triage.js';
-import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
-import { TaskContext, type TaskDeps } from './task-context.js';
+import { assert, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { ReaderDeps } from './blob-reader.ts';
+import type { Manifest } from './manifest.ts';
+import { PathTable, planPiece } from './piece-plan.ts';
+import { decompressSpan, spanOf } from './read-frames.ts';
+import { pieceLayout, readPieces } from './read-pieces.ts';
+import { checkReadable } from './read-stripes.ts';
+import { lostPiece, mayChange, reportFindings } from './read-triage.ts';
+import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.ts';
+import { TaskContext, type TaskDeps } from './task-context.ts';
 
 export type SyncReaderDeps = TaskDeps & Omit<ReaderDeps, 'compute' | 'random' | 'clock' | 'timers'>;
 

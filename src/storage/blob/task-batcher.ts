@@ -3,8 +3,8 @@
  * load one message carries many pieces; when idle, none waits.
  */
 
-import { assert } from '../../runtime/base/index.js';
-import { queueMicrotask } from '../../runtime/io/index.js';
+import { assert } from '../../runtime/base/index.ts';
+import { queueMicrotask } from '../../runtime/io/index.ts';
 
 export interface BatcherOptions<A, R> {
   /** Runs one task; the results come in the order of the pieces. */

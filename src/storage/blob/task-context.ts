@@ -1,15 +1,15 @@
 /** The dependencies and caches of blob tasks, in a thread or inline. */
-import { bufferOf } from '../../runtime/base/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
+import { bufferOf } from '../../runtime/base/index.ts';
+import type { FileSystem } from '../../runtime/io/index.ts';
 import {
   Coder,
   type CodingKernel,
   type Kernel,
   Slab,
   type SlabMemory,
-} from '../../runtime/kernel/index.js';
-import { FragmentReader } from '../device/index.js';
-import type { Code } from './redundancy.js';
+} from '../../runtime/kernel/index.ts';
+import { FragmentReader } from '../device/index.ts';
+import type { Code } from './redundancy.ts';
 
 export interface TaskDeps {
   readonly fileSystem: FileSystem;

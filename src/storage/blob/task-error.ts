@@ -1,5 +1,5 @@
 /** Wraps errors of compute tasks for callers. */
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import { messageOf, ThemisError } from '../../runtime/base/index.ts';
 
 export function asThemisError(error: unknown, what: string): ThemisError {
   if (error instanceof ThemisError) return error;

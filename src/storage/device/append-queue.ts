@@ -10,14 +10,14 @@
  * - A fragment is reported durable when its group's task has returned, and is in the index by then.
  * - A volume is sealed after a failed write, because the content of its pages is unknown.
  */
-import { assert, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { DeviceCall } from './device-call.js';
-import type { DeviceFault } from './device-fault.js';
-import type { FragmentName } from './fragment.js';
-import { volumeDataOffset } from './volume.js';
-import type { Volume, VolumeBook } from './volume-book.js';
-import type { CopiedFragments } from './volume-writer.js';
+import { assert, type ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { DeviceCall } from './device-call.ts';
+import type { DeviceFault } from './device-fault.ts';
+import type { FragmentName } from './fragment.ts';
+import { volumeDataOffset } from './volume.ts';
+import type { Volume, VolumeBook } from './volume-book.ts';
+import type { CopiedFragments } from './volume-writer.ts';
 
 /** A sealed fragment in memory. */
 export interface AppendJob {

@@ -11,17 +11,17 @@
  * - A damaged fragment is reported and never copied; its volume is held until repair has rebuilt
  *   the fragment elsewhere and it is removed here.
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { AppendQueue, CopyResult } from './append-queue.js';
-import type { DeviceCall } from './device-call.js';
-import type { DeviceFault } from './device-fault.js';
-import { type FragmentName, fragmentFootprint } from './fragment.js';
-import type { FragmentIndex, IndexedFragment } from './fragment-index.js';
-import { listedFragment, listedFragments, listLength, listRowWords } from './fragment-list.js';
-import type { DeviceRoom } from './free-space.js';
-import { volumeDataOffset } from './volume.js';
-import type { Volume, VolumeBook } from './volume-book.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { AppendQueue, CopyResult } from './append-queue.ts';
+import type { DeviceCall } from './device-call.ts';
+import type { DeviceFault } from './device-fault.ts';
+import { type FragmentName, fragmentFootprint } from './fragment.ts';
+import type { FragmentIndex, IndexedFragment } from './fragment-index.ts';
+import { listedFragment, listedFragments, listLength, listRowWords } from './fragment-list.ts';
+import type { DeviceRoom } from './free-space.ts';
+import { volumeDataOffset } from './volume.ts';
+import type { Volume, VolumeBook } from './volume-book.ts';
 
 export interface CompactionDeps {
   readonly device: number;

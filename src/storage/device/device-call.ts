@@ -1,7 +1,7 @@
 /** Runs the tasks of one device in its thread, and converts errors into faults. */
-import { faultOf } from './device-fault.js';
-import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
-import type { DeviceLocation } from './volume-files.js';
+import { faultOf } from './device-fault.ts';
+import type { DeviceTasks, DeviceThreads } from './device-tasks.ts';
+import type { DeviceLocation } from './volume-files.ts';
 
 /** A task's argument without the fields common to all tasks of the device. */
 export type CallArgument<T extends keyof DeviceTasks> = Omit<DeviceTasks[T]['argument'], 'setting'>;

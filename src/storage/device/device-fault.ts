@@ -7,7 +7,7 @@
  *   broken      the disk reported an error; no retry, since pages are lost after a failed sync
  *   transient   not caused by the device: too many open files, a thread that failed
  */
-import { codeOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.ts';
 
 export type FaultKind = 'full' | 'read-only' | 'vanished' | 'broken' | 'transient';
 

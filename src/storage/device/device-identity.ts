@@ -16,11 +16,11 @@
  *       84  4008  zero
  *     4092     4  CRC32C of bytes [0, 4092)
  */
-import { isZero, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
-import { type BlockFormat, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { isSound, readTwin, type TwinRead, writeTwin } from './twin-file.js';
+import { isZero, readU64, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FileSystem } from '../../runtime/io/index.ts';
+import { type BlockFormat, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { isSound, readTwin, type TwinRead, writeTwin } from './twin-file.ts';
 
 export const identityName = 'device';
 export const idBytes = 16;

@@ -9,7 +9,7 @@
  * A folder that cannot be locked at all (its file system is full, read-only, or does not support
  * locks) is used unlocked, so that its data stays available.
  */
-import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.ts';
 
 /** Locks an existing folder for this engine. Throws LEVEL_LOCKED and THEMIS_IO. */
 export type LockFolder = (path: string) => Promise<UnlockFolder>;

@@ -9,15 +9,15 @@
  *   the owner outdated.
  * - The sequence of a device that is away or refused never rises.
  */
-import { assert, bufferOf, must, type ThemisError } from '../../runtime/base/index.js';
-import { type FolderMark, markFolder } from '../../runtime/io/index.js';
-import type { Device } from './device.js';
-import { faultError } from './device-fault.js';
-import type { DeviceIdentity } from './device-identity.js';
-import type { DeviceSetDeps } from './device-set-deps.js';
-import type { DeviceTable } from './device-table.js';
-import { type OwnerRecord, ownerName } from './owner-record.js';
-import { type ExaminedOwner, notOwner, type OwnerVerdict } from './owner-verdict.js';
+import { assert, bufferOf, must, type ThemisError } from '../../runtime/base/index.ts';
+import { type FolderMark, markFolder } from '../../runtime/io/index.ts';
+import type { Device } from './device.ts';
+import { faultError } from './device-fault.ts';
+import type { DeviceIdentity } from './device-identity.ts';
+import type { DeviceSetDeps } from './device-set-deps.ts';
+import type { DeviceTable } from './device-table.ts';
+import { type OwnerRecord, ownerName } from './owner-record.ts';
+import { type ExaminedOwner, notOwner, type OwnerVerdict } from './owner-verdict.ts';
 
 export class DeviceOwnership {
   /** The data folder at the open. */

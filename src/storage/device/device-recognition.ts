@@ -20,11 +20,11 @@
  *
  * Devices are identified by their id, so paths in another order, or moved, change nothing.
  */
-import { bufferOf, ThemisError } from '../../runtime/base/index.js';
-import type { DeviceIdentity, Owner } from './device-identity.js';
-import { type DeviceState, healthy } from './device-state.js';
-import type { DeviceRole, DeviceRow, DeviceTable } from './device-table.js';
-import { type FoundFolder, whyNotOwn } from './recognition.js';
+import { bufferOf, ThemisError } from '../../runtime/base/index.ts';
+import type { DeviceIdentity, Owner } from './device-identity.ts';
+import { type DeviceState, healthy } from './device-state.ts';
+import type { DeviceRole, DeviceRow, DeviceTable } from './device-table.ts';
+import { type FoundFolder, whyNotOwn } from './recognition.ts';
 
 export interface FolderAtPath {
   readonly path: string;

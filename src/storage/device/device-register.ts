@@ -5,26 +5,26 @@
  * - A number stands for one device forever; a device that replaces another has a new one.
  * - The last table written records for every device whether it holds all of its fragments.
  */
-import { assert, SerialQueue, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { RandomStream } from '../../runtime/io/index.js';
-import { Device, type DeviceListener } from './device.js';
-import { faultError, faultOf } from './device-fault.js';
-import { type DeviceIdentity, idBytes } from './device-identity.js';
-import type { DeviceLocks } from './device-locks.js';
-import { DeviceOwnership } from './device-ownership.js';
+import { assert, SerialQueue, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { RandomStream } from '../../runtime/io/index.ts';
+import { Device, type DeviceListener } from './device.ts';
+import { faultError, faultOf } from './device-fault.ts';
+import { type DeviceIdentity, idBytes } from './device-identity.ts';
+import type { DeviceLocks } from './device-locks.ts';
+import { DeviceOwnership } from './device-ownership.ts';
 import {
   type FolderAtPath,
   isSame,
   type RecognizedDevice,
   recognizeDevices,
-} from './device-recognition.js';
-import type { DeviceSetDeps } from './device-set-deps.js';
-import { healthy } from './device-state.js';
-import { type DeviceRole, type DeviceRow, type DeviceTable, encodeTable } from './device-table.js';
-import type { ProbeResult } from './device-tasks.js';
-import type { FragmentIndex } from './fragment-index.js';
-import { whyNotOwn } from './recognition.js';
+} from './device-recognition.ts';
+import type { DeviceSetDeps } from './device-set-deps.ts';
+import { healthy } from './device-state.ts';
+import { type DeviceRole, type DeviceRow, type DeviceTable, encodeTable } from './device-table.ts';
+import type { ProbeResult } from './device-tasks.ts';
+import type { FragmentIndex } from './fragment-index.ts';
+import { whyNotOwn } from './recognition.ts';
 
 export class DeviceRegister {
   readonly ownership: DeviceOwnership;

@@ -1,11 +1,11 @@
 /** The dependencies and settings of a DeviceSet. */
 
-import type { FileRepairListener } from '../../runtime/base/index.js';
-import type { DiskMeter, FileSystem, Runtime } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { Owner } from './device-identity.js';
-import type { LockFolder } from './device-locks.js';
-import type { DeviceThreads } from './device-tasks.js';
+import type { FileRepairListener } from '../../runtime/base/index.ts';
+import type { DiskMeter, FileSystem, Runtime } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { Owner } from './device-identity.ts';
+import type { LockFolder } from './device-locks.ts';
+import type { DeviceThreads } from './device-tasks.ts';
 
 export type DeviceUser =
   /** Does not open with a device of another copy. */

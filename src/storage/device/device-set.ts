@@ -9,24 +9,24 @@
  *   references (the state) removes it again.
  * - A device is changed only under its lock (device-locks.ts), by its owner (device-ownership.ts).
  */
-import { copyRepair, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { queueMicrotask, type TimerHandle, unchangedFiles } from '../../runtime/io/index.js';
-import type { Device, DeviceListener, DeviceView } from './device.js';
-import { faultOf, throwTransient } from './device-fault.js';
-import { DeviceLocks } from './device-locks.js';
-import { checkFolders, checkOwner, type FolderAtPath, unnamedRows } from './device-recognition.js';
-import { DeviceRegister } from './device-register.js';
-import type { DeviceSetDeps } from './device-set-deps.js';
-import { readRank } from './device-state.js';
-import { type DeviceRole, type DeviceTable, readTable, tableName } from './device-table.js';
-import { DeviceWatch } from './device-watch.js';
-import { type FragmentName, fragmentFootprint } from './fragment.js';
-import { FragmentIndex, type FragmentSpot, type IndexedFragment } from './fragment-index.js';
-import type { VolumeExtent } from './fragment-reader.js';
-import { notOwner } from './owner-verdict.js';
-import { recognizeFolder } from './recognition.js';
-import { volumePath } from './volume.js';
+import { copyRepair, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { queueMicrotask, type TimerHandle, unchangedFiles } from '../../runtime/io/index.ts';
+import type { Device, DeviceListener, DeviceView } from './device.ts';
+import { faultOf, throwTransient } from './device-fault.ts';
+import { DeviceLocks } from './device-locks.ts';
+import { checkFolders, checkOwner, type FolderAtPath, unnamedRows } from './device-recognition.ts';
+import { DeviceRegister } from './device-register.ts';
+import type { DeviceSetDeps } from './device-set-deps.ts';
+import { readRank } from './device-state.ts';
+import { type DeviceRole, type DeviceTable, readTable, tableName } from './device-table.ts';
+import { DeviceWatch } from './device-watch.ts';
+import { type FragmentName, fragmentFootprint } from './fragment.ts';
+import { FragmentIndex, type FragmentSpot, type IndexedFragment } from './fragment-index.ts';
+import type { VolumeExtent } from './fragment-reader.ts';
+import { notOwner } from './owner-verdict.ts';
+import { recognizeFolder } from './recognition.ts';
+import { volumePath } from './volume.ts';
 
 /** The location of a fragment. */
 export interface FragmentLocation extends FragmentSpot {

@@ -20,7 +20,7 @@
  *   end-rebuild    -              -                  healthy/degraded  -
  *   returned       -              -                  -                 rebuilding if not broken
  */
-import { unreachable } from '../../runtime/base/index.js';
+import { unreachable } from '../../runtime/base/index.ts';
 
 export type DeviceState =
   | { readonly kind: 'healthy' }

@@ -39,12 +39,12 @@ import {
   ThemisError,
   viewOf,
   writeU64,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
-import { type BlockFormat, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import type { Owner } from './device-identity.js';
-import { isSound, readTwin, type TwinRead, writeTwin } from './twin-file.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FileSystem } from '../../runtime/io/index.ts';
+import { type BlockFormat, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import type { Owner } from './device-identity.ts';
+import { isSound, readTwin, type TwinRead, writeTwin } from './twin-file.ts';
 
 export const tableName = 'devices';
 

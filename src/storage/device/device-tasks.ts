@@ -2,33 +2,33 @@
  * The tasks of device threads, by name. Arguments and results are plain data; a thread keeps only
  * open files. Dependencies are injected: Node's file system in a thread, an in-memory one inline.
  */
-import { type FileRepair, ThemisError } from '../../runtime/base/index.js';
+import { type FileRepair, ThemisError } from '../../runtime/base/index.ts';
 import {
   type FileSystem,
   type FolderMark,
   hasMark,
   makeSyncedFolder,
   SystemError,
-} from '../../runtime/io/index.js';
-import { type Kernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
-import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
-import { type DeviceIdentity, writeIdentity } from './device-identity.js';
-import { type DeviceTable, writeTable } from './device-table.js';
-import type { ListedFragment } from './fragment-list.js';
-import { type DeviceRoom, FreeSpace } from './free-space.js';
-import { OpenVolumes } from './open-volumes.js';
-import { type OwnerRecord, ownerName, writeOwner } from './owner-record.js';
-import { type AskingFolder, examineOwner } from './owner-verdict.js';
-import { type FoundFolder, initializeFolder, recognizeFolder } from './recognition.js';
-import { Scratch } from './scratch.js';
-import { volumePath } from './volume.js';
-import { type DeviceLocation, type IndexContents, VolumeFiles } from './volume-files.js';
+} from '../../runtime/io/index.ts';
+import { type Kernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.ts';
+import { type Outcome, outcomeOf } from '../../runtime/pool/index.ts';
+import { type DeviceIdentity, writeIdentity } from './device-identity.ts';
+import { type DeviceTable, writeTable } from './device-table.ts';
+import type { ListedFragment } from './fragment-list.ts';
+import { type DeviceRoom, FreeSpace } from './free-space.ts';
+import { OpenVolumes } from './open-volumes.ts';
+import { type OwnerRecord, ownerName, writeOwner } from './owner-record.ts';
+import { type AskingFolder, examineOwner } from './owner-verdict.ts';
+import { type FoundFolder, initializeFolder, recognizeFolder } from './recognition.ts';
+import { Scratch } from './scratch.ts';
+import { volumePath } from './volume.ts';
+import { type DeviceLocation, type IndexContents, VolumeFiles } from './volume-files.ts';
 import {
   type CopyStep,
   VolumeWriter,
   type VolumeWriterDeps,
   type WriteGroup,
-} from './volume-writer.js';
+} from './volume-writer.ts';
 
 /** Common to all arguments: the device, and the kernel that the thread loads. */
 interface OnDevice {

@@ -6,12 +6,12 @@
  * only when tasks have waited `waitedMaxMs` together: in a long run of writes, or behind a hung
  * drive. A thread that a hung drive holds does not count against the limit. Underused threads exit.
  */
-import { harmless, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import { type ThreadPool, UserTasks } from '../../runtime/pool/index.js';
-import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
-import type { DeviceLocation } from './volume-files.js';
+import { harmless, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { TimerHandle, Timing } from '../../runtime/io/index.ts';
+import { type ThreadPool, UserTasks } from '../../runtime/pool/index.ts';
+import type { DeviceTasks, DeviceThreads } from './device-tasks.ts';
+import type { DeviceLocation } from './volume-files.ts';
 
 /** About the time of a few multi-megabyte values on drives that take 5 ms to sync. */
 const waitedMaxMs = 500;

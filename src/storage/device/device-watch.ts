@@ -11,15 +11,15 @@
  *
  * A folder whose drive was too full to make it a device is tried again at each probe.
  */
-import { must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Device } from './device.js';
-import { faultOf } from './device-fault.js';
-import type { DeviceIdentity } from './device-identity.js';
-import type { DeviceRegister } from './device-register.js';
-import { isFull } from './device-state.js';
-import type { ProbeResult } from './device-tasks.js';
-import { whyNotOwn } from './recognition.js';
+import { must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Device } from './device.ts';
+import { faultOf } from './device-fault.ts';
+import type { DeviceIdentity } from './device-identity.ts';
+import type { DeviceRegister } from './device-register.ts';
+import { isFull } from './device-state.ts';
+import type { ProbeResult } from './device-tasks.ts';
+import { whyNotOwn } from './recognition.ts';
 
 export class DeviceWatch {
   readonly #register: DeviceRegister;

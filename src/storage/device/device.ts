@@ -3,16 +3,16 @@
  * compaction. All file calls are made by its thread.
  */
 
-import { assert, bufferOf, type FileRepair, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { queueMicrotask } from '../../runtime/io/index.js';
-import { type AppendJob, AppendQueue } from './append-queue.js';
-import { Compaction } from './compaction.js';
-import { DeviceCall } from './device-call.js';
-import { type DeviceFault, faultError, faultOf } from './device-fault.js';
-import type { DeviceIdentity } from './device-identity.js';
-import type { RecognizedDevice } from './device-recognition.js';
-import type { DeviceSetDeps } from './device-set-deps.js';
+import { assert, bufferOf, type FileRepair, must, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { queueMicrotask } from '../../runtime/io/index.ts';
+import { type AppendJob, AppendQueue } from './append-queue.ts';
+import { Compaction } from './compaction.ts';
+import { DeviceCall } from './device-call.ts';
+import { type DeviceFault, faultError, faultOf } from './device-fault.ts';
+import type { DeviceIdentity } from './device-identity.ts';
+import type { RecognizedDevice } from './device-recognition.ts';
+import type { DeviceSetDeps } from './device-set-deps.ts';
 import {
   type DeviceEvent,
   type DeviceState,
@@ -21,14 +21,14 @@ import {
   step,
   takesCopies,
   whyOf,
-} from './device-state.js';
-import type { DeviceRole } from './device-table.js';
-import { type FragmentName, sealedFragment } from './fragment.js';
-import type { FragmentIndex, FragmentSpot, IndexedFragment } from './fragment-index.js';
-import { listedFragments, listLength } from './fragment-list.js';
-import type { DeviceRoom } from './free-space.js';
-import { type Volume, VolumeBook } from './volume-book.js';
-import type { LoadedVolume } from './volume-files.js';
+} from './device-state.ts';
+import type { DeviceRole } from './device-table.ts';
+import { type FragmentName, sealedFragment } from './fragment.ts';
+import type { FragmentIndex, FragmentSpot, IndexedFragment } from './fragment-index.ts';
+import { listedFragments, listLength } from './fragment-list.ts';
+import type { DeviceRoom } from './free-space.ts';
+import { type Volume, VolumeBook } from './volume-book.ts';
+import type { LoadedVolume } from './volume-files.ts';
 
 export interface DeviceListener {
   readonly changed: (device: Device) => void;

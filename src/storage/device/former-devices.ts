@@ -7,12 +7,12 @@ import {
   isIgnoredName,
   unchangedFiles,
   unlessRefused,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { Owner } from './device-identity.js';
-import { isSame } from './device-recognition.js';
-import { recognizeFolder } from './recognition.js';
-import { volumeNumber, volumesFolder } from './volume.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { Owner } from './device-identity.ts';
+import { isSame } from './device-recognition.ts';
+import { recognizeFolder } from './recognition.ts';
+import { volumeNumber, volumesFolder } from './volume.ts';
 
 export interface FormerDeviceQuery {
   readonly directory: string;

@@ -15,10 +15,10 @@
  * A fragment may lie in several places: a repair or a compaction that a crash interrupted, a device
  * that came back. All are kept, and the caller ranks the devices.
  */
-import { assert, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FragmentName } from './fragment.js';
-import { listRowWords } from './fragment-list.js';
+import { assert, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FragmentName } from './fragment.ts';
+import { listRowWords } from './fragment-list.ts';
 
 const entryWords = 9;
 const free = 0xffff_ffff;

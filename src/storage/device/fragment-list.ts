@@ -10,9 +10,9 @@
  *   word  6     digest
  *   word  7     zero
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FragmentName } from './fragment.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FragmentName } from './fragment.ts';
 
 export const listRowWords = 8;
 export const listRowBytes = 4 * listRowWords;

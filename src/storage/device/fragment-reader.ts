@@ -6,17 +6,17 @@
  * Any result but `ok` may also mean that the fragment was moved or deleted after it was located:
  * locate it again, and trust the result only if the place is unchanged.
  */
-import { alignUp, codeOf, messageOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { alignUp, codeOf, messageOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileSystem,
   isWindows,
   readDamaged,
   readVectorWhole,
   readWhole,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { damagedBlock, fragmentHeaderBytes } from './fragment.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { damagedBlock, fragmentHeaderBytes } from './fragment.ts';
 import {
   damaged,
   type ExpectedFragment,
@@ -24,9 +24,9 @@ import {
   type FragmentCheck,
   type FragmentFailure,
   judgeFragment,
-} from './judge-fragment.js';
-import { OpenVolumes } from './open-volumes.js';
-import { Scratch } from './scratch.js';
+} from './judge-fragment.ts';
+import { OpenVolumes } from './open-volumes.ts';
+import { Scratch } from './scratch.ts';
 
 /** Where a thread finds a fragment. */
 export interface VolumeExtent {

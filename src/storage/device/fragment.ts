@@ -35,9 +35,9 @@
  *
  * There is no footer: everything is known before the write, and one write carries all of it.
  */
-import { alignUp, assert, bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { alignUp, assert, bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 
 export const fragmentHeaderBytes = limits.blockBytes;
 

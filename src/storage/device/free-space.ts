@@ -6,10 +6,10 @@
  * forces a commit before its uncounted writes could use up the free space, which is rare while
  * there is much.
  */
-import { codeOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FileSystem, Space } from '../../runtime/io/index.js';
-import { volumesFolder } from './volume.js';
+import { codeOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FileSystem, Space } from '../../runtime/io/index.ts';
+import { volumesFolder } from './volume.ts';
 
 /** Fraction of a small disk that is kept free. */
 const reservePart = 0.05;

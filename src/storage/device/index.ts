@@ -16,43 +16,43 @@
  * base, config, io, telemetry, kernel, pool.
  */
 
-export type { DeviceView } from './device.js';
+export type { DeviceView } from './device.ts';
 export {
   type DeviceGeneration,
   DeviceSet,
   type FragmentLocation,
   type FragmentMemory,
-} from './device-set.js';
-export { type DeviceRow, readTable, tableName } from './device-table.js';
+} from './device-set.ts';
+export { type DeviceRow, readTable, tableName } from './device-table.ts';
 export {
   type DeviceTasks,
   type DeviceThreads,
   deviceTaskDeps,
   runDeviceTask,
   runDeviceTaskOn,
-} from './device-tasks.js';
-export { SharedDeviceThreads } from './device-threads.js';
-export { findFormerDevices } from './former-devices.js';
+} from './device-tasks.ts';
+export { SharedDeviceThreads } from './device-threads.ts';
+export { findFormerDevices } from './former-devices.ts';
 export {
   type FragmentHeader,
   type FragmentName,
   placeFragment,
   sealedFragment,
   sealFragment,
-} from './fragment.js';
+} from './fragment.ts';
 export {
   type FragmentRead,
   FragmentReader,
   type PlacedFragment,
   type VolumeExtent,
   type WrittenFragment,
-} from './fragment-reader.js';
-export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';
-export { withLightOpen } from './light-open.js';
-export { type OwnerFiles, readOwner, writeOwner } from './owner-record.js';
-export { namesAnother, notOwner, takeOverCommand } from './owner-verdict.js';
-export { recognizeFolder, whyNotOwn } from './recognition.js';
-export { type TakeOverReport, takeOverDevices } from './take-over.js';
-export { isSound, readTwin, writeTwin } from './twin-file.js';
-export { volumesFolder } from './volume.js';
-export { checkVolumes } from './volume-check.js';
+} from './fragment-reader.ts';
+export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.ts';
+export { withLightOpen } from './light-open.ts';
+export { type OwnerFiles, readOwner, writeOwner } from './owner-record.ts';
+export { namesAnother, notOwner, takeOverCommand } from './owner-verdict.ts';
+export { recognizeFolder, whyNotOwn } from './recognition.ts';
+export { type TakeOverReport, takeOverDevices } from './take-over.ts';
+export { isSound, readTwin, writeTwin } from './twin-file.ts';
+export { volumesFolder } from './volume.ts';
+export { checkVolumes } from './volume-check.ts';

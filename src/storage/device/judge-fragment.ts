@@ -1,5 +1,5 @@
 /** Verifies that bytes from any source are the expected fragment. */
-import type { Kernel } from '../../runtime/kernel/index.js';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 import {
   damagedBlock,
   decodeFragment,
@@ -7,7 +7,7 @@ import {
   type FragmentName,
   fragmentFootprint,
   fragmentHeaderBytes,
-} from './fragment.js';
+} from './fragment.ts';
 
 export interface ExpectedFragment extends FragmentName {
   readonly digest: number;

@@ -4,16 +4,16 @@
  *
  * Invariant: once a task has gone to a thread, all later ones do, so they keep their order.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import type { FileSystem } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 import {
   type DeviceTasks,
   type DeviceThreads,
   deviceTaskDeps,
   runDeviceTaskOn,
-} from './device-tasks.js';
-import { Scratch } from './scratch.js';
+} from './device-tasks.ts';
+import { Scratch } from './scratch.ts';
 
 const loadingTasks: ReadonlySet<keyof DeviceTasks> = new Set([
   'examine-owner',

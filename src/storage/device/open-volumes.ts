@@ -5,8 +5,8 @@
  * A descriptor may outlive the name of its file: a volume was freed, a device replaced. Writers
  * check the name afterwards; readers verify the fragment's identity.
  */
-import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, type FileSystem, unlessRefused } from '../../runtime/io/index.js';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileHandle, type FileSystem, unlessRefused } from '../../runtime/io/index.ts';
 
 /**
  *   read    through the page cache

@@ -10,11 +10,11 @@
  *       20        OwnerRecord as JSON; then zeros
  *     last     4  CRC32C of everything before, where the copy ends on a block of 4 KiB
  */
-import { alignUp, bufferOf, viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, type FolderMark, unchangedFiles } from '../../runtime/io/index.js';
-import { type BlockFormat, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { isSound, readTwin, writeTwin } from './twin-file.js';
+import { alignUp, bufferOf, viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileSystem, type FolderMark, unchangedFiles } from '../../runtime/io/index.ts';
+import { type BlockFormat, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { isSound, readTwin, writeTwin } from './twin-file.ts';
 
 export const ownerName = 'owner';
 

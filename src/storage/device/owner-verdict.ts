@@ -16,7 +16,7 @@
  * `copy` and `outdated` are refused. An owner that is out of sight stays the owner, so a move to
  * another file system needs a takeover. An `unproven` folder keeps all blobs that exist by then.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
 import {
   type FileSystem,
   type FolderMark,
@@ -28,9 +28,9 @@ import {
   markFolder,
   parentOf,
   unchangedFiles,
-} from '../../runtime/io/index.js';
-import { readTable } from './device-table.js';
-import { inspectOwner, type OwnerFiles, type OwnerRecord, ownerName } from './owner-record.js';
+} from '../../runtime/io/index.ts';
+import { readTable } from './device-table.ts';
+import { inspectOwner, type OwnerFiles, type OwnerRecord, ownerName } from './owner-record.ts';
 
 export type OwnerVerdict =
   | { readonly kind: 'owner' | 'unproven' }

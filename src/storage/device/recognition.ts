@@ -15,17 +15,17 @@ import {
   type FileRepairListener,
   messageOf,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { type FileSystem, isIgnoredName, makeSyncedFolder } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+} from '../../runtime/base/index.ts';
+import { type FileSystem, isIgnoredName, makeSyncedFolder } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 import {
   type DeviceIdentity,
   identityName,
   readIdentity,
   writeIdentity,
-} from './device-identity.js';
-import { ownerName } from './owner-record.js';
-import { volumesFolder } from './volume.js';
+} from './device-identity.ts';
+import { ownerName } from './owner-record.ts';
+import { volumesFolder } from './volume.ts';
 
 export type FoundFolder =
   | { readonly kind: 'missing' }

@@ -2,7 +2,7 @@
  * A buffer that a thread reuses across tasks, aligned for O_DIRECT. Each such buffer reserves about
  * 10 GiB of address space until it is garbage-collected, so tasks do not allocate their own.
  */
-import { alignedBytes } from '../../runtime/io/index.js';
+import { alignedBytes } from '../../runtime/io/index.ts';
 
 export class Scratch {
   #bytes: Uint8Array = new Uint8Array(0);

@@ -3,14 +3,14 @@
  * writes does. After a crash each device has its old or its new owner, an open needs all of them,
  * and either folder can take them over again.
  */
-import { markFolder } from '../../runtime/io/index.js';
-import type { DeviceIdentity, Owner } from './device-identity.js';
-import { DeviceLocks, type LockFolder } from './device-locks.js';
-import { checkOwner, isSame } from './device-recognition.js';
-import { type DeviceTable, readTable, writeTable } from './device-table.js';
-import { type OwnerFiles, ownerName, readOwner, writeOwner } from './owner-record.js';
-import { isOutside } from './owner-verdict.js';
-import { recognizeFolder, whyNotOwn } from './recognition.js';
+import { markFolder } from '../../runtime/io/index.ts';
+import type { DeviceIdentity, Owner } from './device-identity.ts';
+import { DeviceLocks, type LockFolder } from './device-locks.ts';
+import { checkOwner, isSame } from './device-recognition.ts';
+import { type DeviceTable, readTable, writeTable } from './device-table.ts';
+import { type OwnerFiles, ownerName, readOwner, writeOwner } from './owner-record.ts';
+import { isOutside } from './owner-verdict.ts';
+import { recognizeFolder, whyNotOwn } from './recognition.ts';
 
 export interface TakeOverRequest extends Owner {
   /** The data folder; the caller holds its lock. */

@@ -3,15 +3,15 @@
  * table of devices. It is written aside, synced and renamed, so a crash leaves the old or the new
  * one; a damaged copy is repaired from the other.
  */
-import { bufferOf, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { bufferOf, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileSystem,
   readDamaged,
   replaceSmallFile,
   withFile,
-} from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, type Kernel } from '../../runtime/kernel/index.js';
+} from '../../runtime/io/index.ts';
+import { type BlockFormat, checkSeal, type Kernel } from '../../runtime/kernel/index.ts';
 
 export type TwinRead<T> =
   | { readonly kind: 'absent' }

@@ -4,9 +4,9 @@
  *
  * Invariant: the live bytes of a volume are those of its fragments in the index.
  */
-import { assert, must } from '../../runtime/base/index.js';
-import { fragmentFootprint } from './fragment.js';
-import { volumeDataOffset } from './volume.js';
+import { assert, must } from '../../runtime/base/index.ts';
+import { fragmentFootprint } from './fragment.ts';
+import { volumeDataOffset } from './volume.ts';
 
 /** The garbage fraction that justifies a new file: 4 MiB of 256. */
 const someDead = 1 / 64;

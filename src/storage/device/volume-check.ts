@@ -1,15 +1,15 @@
 /** Reads and verifies all fragments of a device that is not in use. */
 
-import { alignUp } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { fragmentFootprint } from './fragment.js';
-import { listedFragments } from './fragment-list.js';
-import { wholeFragmentProblem } from './judge-fragment.js';
-import { Scratch } from './scratch.js';
-import { volumeNumber, volumePath, volumesFolder } from './volume.js';
-import { scanVolume } from './volume-scan.js';
+import { alignUp } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { fragmentFootprint } from './fragment.ts';
+import { listedFragments } from './fragment-list.ts';
+import { wholeFragmentProblem } from './judge-fragment.ts';
+import { Scratch } from './scratch.ts';
+import { volumeNumber, volumePath, volumesFolder } from './volume.ts';
+import { scanVolume } from './volume-scan.ts';
 
 export interface DamagedRange {
   readonly path: string;

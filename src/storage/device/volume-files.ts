@@ -7,8 +7,8 @@
  * - A volume with a second hard link belongs to a copy as well: it is never reopened or shortened.
  * - An index is never trusted over the volume: where it may be wrong, the volume is scanned.
  */
-import { bufferOf, type FileRepair, isZero, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { bufferOf, type FileRepair, isZero, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileHandle,
   type FileSystem,
@@ -18,11 +18,11 @@ import {
   SystemError,
   withFile,
   writeWhole,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { listedFragment } from './fragment-list.js';
-import { OpenVolumes } from './open-volumes.js';
-import type { Scratch } from './scratch.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { listedFragment } from './fragment-list.ts';
+import { OpenVolumes } from './open-volumes.ts';
+import type { Scratch } from './scratch.ts';
 import {
   decodeVolumeHeader,
   encodeVolumeHeader,
@@ -32,9 +32,9 @@ import {
   volumeName,
   volumeNumber,
   volumesFolder,
-} from './volume.js';
-import { decodeVolumeIndex, encodeVolumeIndex, type VolumeIndex } from './volume-index.js';
-import { headerAt, scanVolume } from './volume-scan.js';
+} from './volume.ts';
+import { decodeVolumeIndex, encodeVolumeIndex, type VolumeIndex } from './volume-index.ts';
+import { headerAt, scanVolume } from './volume-scan.ts';
 
 /** Identifies the device for all work in its folder. */
 export interface DeviceLocation {

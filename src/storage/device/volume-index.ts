@@ -22,10 +22,10 @@
  * It is written as `.partial`, synced and renamed. That of a volume which is appended to again is
  * removed first, durably, so a crash later finds none and scans.
  */
-import { readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { listRowBytes } from './fragment-list.js';
+import { readU64, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { listRowBytes } from './fragment-list.ts';
 
 const format: BlockFormat = { magic: 'THEMISVX', version: 1 };
 

@@ -5,19 +5,19 @@
  * tests every following block until it does: a damaged header costs only its own fragment, and
  * stale bytes of a recycled file cost only time. Data is not verified.
  */
-import { bufferOf, ThemisError, viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, readWhole, unlessRefused } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { bufferOf, ThemisError, viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileHandle, readWhole, unlessRefused } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 import {
   decodeFragment,
   type FragmentHeader,
   fragmentFootprint,
   looksLikeFragment,
-} from './fragment.js';
-import { type ListedFragment, listOf } from './fragment-list.js';
-import type { Scratch } from './scratch.js';
-import { volumeDataOffset } from './volume.js';
+} from './fragment.ts';
+import { type ListedFragment, listOf } from './fragment-list.ts';
+import type { Scratch } from './scratch.ts';
+import { volumeDataOffset } from './volume.ts';
 
 /** Bytes that are read at once. */
 const windowBytes = 4 << 20;

@@ -7,16 +7,16 @@ import {
   readWhole,
   SystemError,
   writeVectorWhole,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { decodeFragment, fragmentFootprint, placeFragment } from './fragment.js';
-import { type ListedFragment, listedFragments, listOf } from './fragment-list.js';
-import { FragmentReader } from './fragment-reader.js';
-import { type FragmentCheck, wholeFragmentProblem } from './judge-fragment.js';
-import type { OpenVolumes } from './open-volumes.js';
-import type { Scratch } from './scratch.js';
-import { volumePath } from './volume.js';
-import type { DeviceLocation } from './volume-files.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { decodeFragment, fragmentFootprint, placeFragment } from './fragment.ts';
+import { type ListedFragment, listedFragments, listOf } from './fragment-list.ts';
+import { FragmentReader } from './fragment-reader.ts';
+import { type FragmentCheck, wholeFragmentProblem } from './judge-fragment.ts';
+import type { OpenVolumes } from './open-volumes.ts';
+import type { Scratch } from './scratch.ts';
+import { volumePath } from './volume.ts';
+import type { DeviceLocation } from './volume-files.ts';
 
 export interface WriteGroup {
   readonly volume: number;

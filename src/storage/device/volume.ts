@@ -27,15 +27,15 @@
  * with a torn header. The header is for inspection and checks; a scan uses the number in the name,
  * which every fragment repeats, so a damaged header costs no fragment.
  */
-import { readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { readU64, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type BlockFormat,
   type BlockSeal,
   checkSeal,
   type Kernel,
   sealBlock,
-} from '../../runtime/kernel/index.js';
+} from '../../runtime/kernel/index.ts';
 
 /** Where the first fragment starts. */
 export const volumeDataOffset = limits.blockBytes;

@@ -1,6 +1,6 @@
 /** Takes a linked snapshot (linked-snapshot.ts) of a state that is in use. */
-import { ThemisError } from '../../runtime/base/index.js';
-import { type FileLinks, stateSpaceOf, unlessRefused } from '../../runtime/io/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { type FileLinks, stateSpaceOf, unlessRefused } from '../../runtime/io/index.ts';
 import {
   bytesOfFiles,
   encodeGroup,
@@ -18,11 +18,11 @@ import {
   type TableGroup,
   tableName,
   writeDescription,
-} from '../tables/index.js';
-import type { Identity } from '../wal/index.js';
-import type { StoreTables } from './kv/key-value-store.js';
-import { metaKey } from './records/state-key.js';
-import { decodeMeta } from './records/state-record.js';
+} from '../tables/index.ts';
+import type { Identity } from '../wal/index.ts';
+import type { StoreTables } from './kv/key-value-store.ts';
+import { metaKey } from './records/state-key.ts';
+import { decodeMeta } from './records/state-record.ts';
 
 export interface LinkedWriterDeps extends TableDeps {
   readonly tables: StoreTables;

@@ -3,12 +3,12 @@
  * read twice at one snapshot: a scan merges all of LevelDB's levels, whereas a get stops at the
  * first level that has the key. Keys are user keys in hexadecimal, which keeps their order.
  */
-import { limits } from '../../runtime/config/index.js';
-import { StateHash } from '../wal/index.js';
-import { readMeta } from './kv/state-meta.js';
-import { toStoredKey, toUserKey, userKeysEnd } from './records/state-key.js';
-import { checkCurrent, recordVersion, valueBytes } from './records/state-record.js';
-import type { SnapshotTaskDeps } from './snapshot-task.js';
+import { limits } from '../../runtime/config/index.ts';
+import { StateHash } from '../wal/index.ts';
+import { readMeta } from './kv/state-meta.ts';
+import { toStoredKey, toUserKey, userKeysEnd } from './records/state-key.ts';
+import { checkCurrent, recordVersion, valueBytes } from './records/state-record.ts';
+import type { SnapshotTaskDeps } from './snapshot-task.ts';
 
 export interface DigestQuery {
   readonly from: string;

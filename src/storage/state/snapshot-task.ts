@@ -1,18 +1,18 @@
-import { limits } from '../../runtime/config/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
-import type { KeyValueSnapshot, KeyValueStore } from './kv/key-value-store.js';
-import { readMeta } from './kv/state-meta.js';
-import { toUserKey, userKeysEnd } from './records/state-key.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { FileSystem } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.ts';
+import type { KeyValueSnapshot, KeyValueStore } from './kv/key-value-store.ts';
+import { readMeta } from './kv/state-meta.ts';
+import { toUserKey, userKeysEnd } from './records/state-key.ts';
 import {
   checkCurrent,
   expiringStateFormat,
   kindOfRecord,
   recordVersion,
   valueBytes,
-} from './records/state-record.js';
-import { pagesOf } from './records/store-cursor.js';
+} from './records/state-record.ts';
+import { pagesOf } from './records/store-cursor.ts';
 
 /** Records read in one call. */
 const readAhead = 1000;

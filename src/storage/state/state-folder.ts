@@ -27,15 +27,15 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { isDeviceError, type StateDamage, stateDamage } from '../tables/index.js';
-import type { SnapshotEntry } from '../wal/index.js';
-import { clearHistory } from './apply/applier-history.js';
-import { addToLists } from './apply/derived-lists.js';
-import type { KeyValueStore, KeyValueStores } from './kv/key-value-store.js';
-import { groupKey, metaKey, toStoredKey } from './records/state-key.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { isDeviceError, type StateDamage, stateDamage } from '../tables/index.ts';
+import type { SnapshotEntry } from '../wal/index.ts';
+import { clearHistory } from './apply/applier-history.ts';
+import { addToLists } from './apply/derived-lists.ts';
+import type { KeyValueStore, KeyValueStores } from './kv/key-value-store.ts';
+import { groupKey, metaKey, toStoredKey } from './records/state-key.ts';
 import {
   currentHeaderBytes,
   decodeMeta,
@@ -46,7 +46,7 @@ import {
   expiryAt,
   type StateMeta,
   stateFormat,
-} from './records/state-record.js';
+} from './records/state-record.ts';
 
 /** The source from which a state is built: a snapshot, or no entries (index 0). */
 export type RebuildSource = CopiedSource | LinkedSource;

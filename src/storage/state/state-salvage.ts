@@ -1,12 +1,12 @@
 /** Reads a folder of salvaged tables (table-salvage.ts) as a state, or as the source of a new one. */
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { DamagedKeyRange } from '../tables/index.js';
-import type { SnapshotEntry } from '../wal/index.js';
-import { doubtAbout } from './kv/damaged-ranges.js';
-import { toUserKey, userKeysEnd } from './records/state-key.js';
-import { isCurrent, kindOfRecord, recordVersion, valueBytes } from './records/state-record.js';
-import { pagesOf } from './records/store-cursor.js';
-import type { OpenedState, RebuildSource } from './state-folder.js';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { DamagedKeyRange } from '../tables/index.ts';
+import type { SnapshotEntry } from '../wal/index.ts';
+import { doubtAbout } from './kv/damaged-ranges.ts';
+import { toUserKey, userKeysEnd } from './records/state-key.ts';
+import { isCurrent, kindOfRecord, recordVersion, valueBytes } from './records/state-record.ts';
+import { pagesOf } from './records/store-cursor.ts';
+import type { OpenedState, RebuildSource } from './state-folder.ts';
 
 /** Records that are read in one call. */
 const readAhead = 256;

@@ -7,7 +7,7 @@
  * A path may contain any words, so only the end of the sentence counts. Unknown words, such as
  * those of a Windows in another language, give no errno.
  */
-import { type ErrorHints, messageOf } from '../../runtime/base/index.js';
+import { type ErrorHints, messageOf } from '../../runtime/base/index.ts';
 
 /** The words of glibc, and where they differ, those of musl, macOS and Windows. */
 const systemWords: Readonly<Record<string, readonly string[]>> = {

@@ -19,17 +19,17 @@
  * Every open of LevelDB begins a new MANIFEST, so the file expires when another program opens the
  * folder. It is not synced: if it is lost or torn, the search is repeated.
  */
-import { compareKeys, keyAfter, latin1 } from '../../runtime/base/index.js';
-import { withFile } from '../../runtime/io/index.js';
-import type { BlockFormat } from '../../runtime/kernel/index.js';
-import { checkLog, LogFileWriter } from './leveldb-log.js';
-import { decodeWrite, encodeWrite } from './leveldb-sequence.js';
-import type { TableEntry } from './leveldb-table.js';
-import { manifestName } from './leveldb-unused.js';
-import type { LevelDbVersion, LiveTable } from './leveldb-version.js';
-import { RunCursor, sortedRuns } from './run-cursor.js';
-import { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
-import { TableBorders } from './table-borders.js';
+import { compareKeys, keyAfter, latin1 } from '../../runtime/base/index.ts';
+import { withFile } from '../../runtime/io/index.ts';
+import type { BlockFormat } from '../../runtime/kernel/index.ts';
+import { checkLog, LogFileWriter } from './leveldb-log.ts';
+import { decodeWrite, encodeWrite } from './leveldb-sequence.ts';
+import type { TableEntry } from './leveldb-table.ts';
+import { manifestName } from './leveldb-unused.ts';
+import type { LevelDbVersion, LiveTable } from './leveldb-version.ts';
+import { RunCursor, sortedRuns } from './run-cursor.ts';
+import { type FolderFiles, readStateNote, writeStateNote } from './state-note.ts';
+import { TableBorders } from './table-borders.ts';
 
 interface OrderNote {
   readonly manifest: number;

@@ -6,13 +6,13 @@
  * sees, and leaves a table of the last level alone unless a newer table overlaps it. LevelDB
  * reports neither, so an erasure reads the tables.
  */
-import { compareKeys } from '../../runtime/base/index.js';
-import { unlessRefused } from '../../runtime/io/index.js';
-import type { TableEntry } from './leveldb-table.js';
-import { tablesIn } from './leveldb-unused.js';
-import type { LiveTable } from './leveldb-version.js';
-import { RunCursor, sortedRuns } from './run-cursor.js';
-import type { FolderFiles } from './state-note.js';
+import { compareKeys } from '../../runtime/base/index.ts';
+import { unlessRefused } from '../../runtime/io/index.ts';
+import type { TableEntry } from './leveldb-table.ts';
+import { tablesIn } from './leveldb-unused.ts';
+import type { LiveTable } from './leveldb-version.ts';
+import { RunCursor, sortedRuns } from './run-cursor.ts';
+import type { FolderFiles } from './state-note.ts';
 
 /** Plain data, sent between threads. */
 export interface DeadValueQuery {

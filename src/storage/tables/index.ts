@@ -3,9 +3,9 @@
  * Invariants: keys and values are plain bytes here, and no file here opens a LevelDB.
  */
 
-export { watchBorders } from './classic-order.js';
-export { type DeadValue, findDeadValue } from './dead-values.js';
-export { auditLevelDb } from './leveldb-audit.js';
+export { watchBorders } from './classic-order.ts';
+export { type DeadValue, findDeadValue } from './dead-values.ts';
+export { auditLevelDb } from './leveldb-audit.ts';
 export {
   closedError,
   isDeviceError,
@@ -13,10 +13,10 @@ export {
   levelFault,
   openError,
   storeError,
-} from './leveldb-errors.js';
-export { nextCompactionStep } from './leveldb-steps.js';
-export { readVersion, removeUnusedTables, tablesIn } from './leveldb-unused.js';
-export type { LiveTable, NamedTable } from './leveldb-version.js';
+} from './leveldb-errors.ts';
+export { nextCompactionStep } from './leveldb-steps.ts';
+export { readVersion, removeUnusedTables, tablesIn } from './leveldb-unused.ts';
+export type { LiveTable, NamedTable } from './leveldb-version.ts';
 export {
   hasLinkedAside,
   type LinkedSnapshot,
@@ -29,9 +29,9 @@ export {
   readLinked,
   removeLinked,
   writeDescription,
-} from './linked-snapshot.js';
-export { restoreLinked } from './linked-snapshot-restore.js';
-export { reopenSpace } from './reopen-space.js';
+} from './linked-snapshot.ts';
+export { restoreLinked } from './linked-snapshot-restore.ts';
+export { reopenSpace } from './reopen-space.ts';
 export {
   allSound,
   decideRepair,
@@ -40,8 +40,8 @@ export {
   type RepairInputs,
   type RepairPlan,
   type StorePart,
-} from './repair-table.js';
-export { type CheckedState, checkState } from './state-check.js';
+} from './repair-table.ts';
+export { type CheckedState, checkState } from './state-check.ts';
 export {
   type DamagedKeyRange,
   damageBehind,
@@ -50,10 +50,10 @@ export {
   stateDamage,
   type TableLosses,
   tablesDamaged,
-} from './state-damage.js';
-export { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
-export { TableBorders } from './table-borders.js';
-export { recordCheckOf, tableFiles } from './table-files.js';
+} from './state-damage.ts';
+export { type FolderFiles, readStateNote, writeStateNote } from './state-note.ts';
+export { TableBorders } from './table-borders.ts';
+export { recordCheckOf, tableFiles } from './table-files.ts';
 export {
   encodeGroup,
   groupsOf,
@@ -62,12 +62,12 @@ export {
   parityName,
   retireParity,
   type TableGroup,
-} from './table-groups.js';
+} from './table-groups.ts';
 export {
   bytesOfFiles,
   repairTable,
   type TableDeps,
   tableDeps,
   tableName,
-} from './table-repair.js';
-export { salvageTables, verifyTables } from './table-salvage.js';
+} from './table-repair.ts';
+export { salvageTables, verifyTables } from './table-salvage.ts';

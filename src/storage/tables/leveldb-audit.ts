@@ -19,14 +19,14 @@
  * An audit cannot detect a newest log that lost whole records at its end. The applied index in the
  * state shows how far the rest reaches.
  */
-import { codeOf, type FileRepairListener, messageOf } from '../../runtime/base/index.js';
-import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { checkLog, type LogFileVerdict } from './leveldb-log.js';
-import { WriteSequence } from './leveldb-sequence.js';
-import { checkTable } from './leveldb-table.js';
-import { type FolderTables, folderTables, manifestName } from './leveldb-unused.js';
-import { LevelDbVersion } from './leveldb-version.js';
+import { codeOf, type FileRepairListener, messageOf } from '../../runtime/base/index.ts';
+import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { checkLog, type LogFileVerdict } from './leveldb-log.ts';
+import { WriteSequence } from './leveldb-sequence.ts';
+import { checkTable } from './leveldb-table.ts';
+import { type FolderTables, folderTables, manifestName } from './leveldb-unused.ts';
+import { LevelDbVersion } from './leveldb-version.ts';
 
 export type AuditResult =
   | { readonly kind: 'absent' }

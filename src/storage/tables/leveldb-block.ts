@@ -8,7 +8,7 @@
  * A key begins with `shared` bytes of the key before it. The keys of data and index blocks are
  * internal keys: the stored key, then a u64 of (sequence number << 8 | type).
  */
-import { type ByteReader, tryRead, viewOf } from '../../runtime/base/index.js';
+import { type ByteReader, tryRead, viewOf } from '../../runtime/base/index.ts';
 
 export interface BlockEntry {
   readonly key: Uint8Array;

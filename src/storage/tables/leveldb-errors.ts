@@ -7,9 +7,9 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { transientCodes } from '../../runtime/io/index.js';
-import { classicHints } from './classic-errors.js';
+} from '../../runtime/base/index.ts';
+import { transientCodes } from '../../runtime/io/index.ts';
+import { classicHints } from './classic-errors.ts';
 
 /** Codes of calls on a closed database, iterator or snapshot. */
 const notOpenCodes: ReadonlySet<unknown> = new Set([

@@ -18,9 +18,9 @@
  * The CRC distinguishes it from a torn one: a complete fragment's holds for some prefix of what
  * follows, a torn one's for none (but once in 2^32 / 32,768).
  */
-import { isZero, viewOf } from '../../runtime/base/index.js';
-import { type FileHandle, type FileSystem, readWhole, writeWhole } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { isZero, viewOf } from '../../runtime/base/index.ts';
+import { type FileHandle, type FileSystem, readWhole, writeWhole } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 
 const blockBytes = 32_768;
 const headerBytes = 7;

@@ -11,10 +11,10 @@
  * power cut can take writes from an older log and leave those of a newer one, because LevelDB syncs
  * the newest log only.
  */
-import { ByteReader, viewOf } from '../../runtime/base/index.js';
-import { bodyOf } from '../../runtime/codec/index.js';
-import type { KeyVersion } from './leveldb-block.js';
-import type { TableEntry } from './leveldb-table.js';
+import { ByteReader, viewOf } from '../../runtime/base/index.ts';
+import { bodyOf } from '../../runtime/codec/index.ts';
+import type { KeyVersion } from './leveldb-block.ts';
+import type { TableEntry } from './leveldb-table.ts';
 
 const headerBytes = 12;
 

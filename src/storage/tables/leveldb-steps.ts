@@ -5,11 +5,11 @@
  * tables that span many keys: it would rewrite the whole state before freeing any of it. Given one
  * key, it compacts one table per level, which overlaps about a dozen tables below it.
  */
-import { compareBytes } from '../../runtime/base/index.js';
-import { stateSpaceOf } from '../../runtime/io/index.js';
-import { tablesIn } from './leveldb-unused.js';
-import type { LiveTable } from './leveldb-version.js';
-import type { FolderFiles } from './state-note.js';
+import { compareBytes } from '../../runtime/base/index.ts';
+import { stateSpaceOf } from '../../runtime/io/index.ts';
+import { tablesIn } from './leveldb-unused.ts';
+import type { LiveTable } from './leveldb-version.ts';
+import type { FolderFiles } from './state-note.ts';
 
 /** Shares of the state's space: the 13 tables that a step may write, and a margin. */
 const stepPart = 13 / 16;

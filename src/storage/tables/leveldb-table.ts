@@ -14,13 +14,13 @@
  * The blocks must cover the file without gap or overlap, so every byte is under a checksum or
  * compared with its expected value.
  */
-import { type ByteReader, isZero, tryRead, viewOf } from '../../runtime/base/index.js';
-import { bodyOf } from '../../runtime/codec/index.js';
-import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
-import { type Kernel, snappyDecompress } from '../../runtime/kernel/index.js';
-import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
-import { damaged, type FileDamage, maskCrc, unmaskCrc } from './leveldb-log.js';
-import type { NamedTable } from './leveldb-version.js';
+import { type ByteReader, isZero, tryRead, viewOf } from '../../runtime/base/index.ts';
+import { bodyOf } from '../../runtime/codec/index.ts';
+import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.ts';
+import { type Kernel, snappyDecompress } from '../../runtime/kernel/index.ts';
+import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.ts';
+import { damaged, type FileDamage, maskCrc, unmaskCrc } from './leveldb-log.ts';
+import type { NamedTable } from './leveldb-version.ts';
 
 const footerBytes = 48;
 const trailerBytes = 5;

@@ -2,10 +2,10 @@
  * Finds tables that LevelDB's MANIFEST does not list. LevelDB keeps them after a failure, and an
  * open deletes them only after writing a new table, for which they may leave no space.
  */
-import { type FileSystem, readWhole, unlessRefused, withFile } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { checkLog } from './leveldb-log.js';
-import { LevelDbVersion, type LiveTable } from './leveldb-version.js';
+import { type FileSystem, readWhole, unlessRefused, withFile } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { checkLog } from './leveldb-log.ts';
+import { LevelDbVersion, type LiveTable } from './leveldb-version.ts';
 
 const currentBytesMax = 64;
 

@@ -8,8 +8,8 @@
  *   4 last sequence   number                                   length, smallest, length, largest
  *   9 previous log    number
  */
-import { type ByteReader, tryRead } from '../../runtime/base/index.js';
-import { parseInternalKey } from './leveldb-block.js';
+import { type ByteReader, tryRead } from '../../runtime/base/index.ts';
+import { parseInternalKey } from './leveldb-block.ts';
 
 const comparatorName = 'leveldb.BytewiseComparator';
 

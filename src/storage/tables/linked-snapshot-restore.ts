@@ -2,13 +2,13 @@
  * Restores a LevelDB folder from a linked snapshot. Hard-links the tables back and reads only the
  * suspect ones, so the cost grows with the damage. Other damage is repaired when a read finds it.
  */
-import { type FileLinks, unlessRefused, writeSmallFile } from '../../runtime/io/index.js';
-import { rewriteStaleKeys } from './classic-order.js';
-import type { NamedTable } from './leveldb-version.js';
-import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.js';
-import type { SuspectTables } from './state-damage.js';
-import { copyFile, rebuildTable, type TableGroup } from './table-groups.js';
-import { looksWhole, repairTable, type TableDeps, tableName } from './table-repair.js';
+import { type FileLinks, unlessRefused, writeSmallFile } from '../../runtime/io/index.ts';
+import { rewriteStaleKeys } from './classic-order.ts';
+import type { NamedTable } from './leveldb-version.ts';
+import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.ts';
+import type { SuspectTables } from './state-damage.ts';
+import { copyFile, rebuildTable, type TableGroup } from './table-groups.ts';
+import { looksWhole, repairTable, type TableDeps, tableName } from './table-repair.ts';
 
 export interface LinkingDeps extends TableDeps {
   readonly links: FileLinks;

@@ -21,20 +21,20 @@
  * The serial tells snapshots of one index apart. Nothing can be torn: the folder has the ending
  * `.partial` until all of it is synced, and again before it is removed.
  */
-import { codeOf, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, ThemisError } from '../../runtime/base/index.ts';
 import {
   type FileSystem,
   readWhole,
   unlessRefused,
   withFile,
   writeSmallFile,
-} from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
-import { checkIdentity, type Identity, identityBytes } from '../wal/index.js';
-import { readVersion } from './leveldb-unused.js';
-import type { LiveTable } from './leveldb-version.js';
-import type { FolderFiles } from './state-note.js';
-import type { TableGroup } from './table-groups.js';
+} from '../../runtime/io/index.ts';
+import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.ts';
+import { checkIdentity, type Identity, identityBytes } from '../wal/index.ts';
+import { readVersion } from './leveldb-unused.ts';
+import type { LiveTable } from './leveldb-version.ts';
+import type { FolderFiles } from './state-note.ts';
+import type { TableGroup } from './table-groups.ts';
 
 const format: BlockFormat = { magic: 'THEMISLS', version: 1 };
 const jsonAt = 48;

@@ -1,8 +1,8 @@
 /** Whether a LevelDB that failed for lack of space would open again, once it is closed. */
-import { KiB } from '../../runtime/base/index.js';
-import { stateSpaceOf } from '../../runtime/io/index.js';
-import { tablesIn } from './leveldb-unused.js';
-import type { FolderFiles } from './state-note.js';
+import { KiB } from '../../runtime/base/index.ts';
+import { stateSpaceOf } from '../../runtime/io/index.ts';
+import { tablesIn } from './leveldb-unused.ts';
+import type { FolderFiles } from './state-note.ts';
 
 /** For the first writes, and for the other states that open at the same time. */
 const marginBytes = 512 * KiB;

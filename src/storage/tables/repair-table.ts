@@ -19,7 +19,7 @@
  *   limp     read the blocks that are sound, but announce no loss: a peer may still have the ranges
  *   salvage  no source has everything: keep all files, and read the blocks that are sound
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert } from '../../runtime/base/index.ts';
 
 export const fileConditions = ['sound', 'damaged', 'missing', 'unreadable'] as const;
 export type FileCondition = (typeof fileConditions)[number];

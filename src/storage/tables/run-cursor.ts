@@ -1,11 +1,11 @@
 /** Reads the entries of a LevelDB folder's tables in the order of their keys, level by level. */
-import { compareKeys, must } from '../../runtime/base/index.js';
-import type { FileHandle } from '../../runtime/io/index.js';
-import { blockEntries, type DataBlock, dataBlocks, type TableEntry } from './leveldb-table.js';
-import type { LiveTable } from './leveldb-version.js';
-import { tablesDamaged } from './state-damage.js';
-import type { FolderFiles } from './state-note.js';
-import { tableName } from './table-repair.js';
+import { compareKeys, must } from '../../runtime/base/index.ts';
+import type { FileHandle } from '../../runtime/io/index.ts';
+import { blockEntries, type DataBlock, dataBlocks, type TableEntry } from './leveldb-table.ts';
+import type { LiveTable } from './leveldb-version.ts';
+import { tablesDamaged } from './state-damage.ts';
+import type { FolderFiles } from './state-note.ts';
+import { tableName } from './table-repair.ts';
 
 /** In the order of a get: each table of level 0, the newest first, and then each level. */
 export function sortedRuns(tables: readonly LiveTable[]): LiveTable[][] {

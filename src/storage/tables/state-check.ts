@@ -7,12 +7,12 @@
  *   tables           every byte                     the name; reads verify each block, and the
  *                                                   background audit reads the rest
  */
-import { limits } from '../../runtime/config/index.js';
-import { rewriteStaleKeys } from './classic-order.js';
-import { type AuditResult, repairLevelDb } from './leveldb-audit.js';
-import { type FolderTables, removeUnusedTables } from './leveldb-unused.js';
-import type { StateDamage } from './state-damage.js';
-import { bytesOfFiles, repairTable, type TableDeps, tableName } from './table-repair.js';
+import { limits } from '../../runtime/config/index.ts';
+import { rewriteStaleKeys } from './classic-order.ts';
+import { type AuditResult, repairLevelDb } from './leveldb-audit.ts';
+import { type FolderTables, removeUnusedTables } from './leveldb-unused.ts';
+import type { StateDamage } from './state-damage.ts';
+import { bytesOfFiles, repairTable, type TableDeps, tableName } from './table-repair.ts';
 
 /** The damage is known from a corruption marker, so no file was checked. */
 type MarkedState = { readonly kind: 'marked'; readonly damage: StateDamage };

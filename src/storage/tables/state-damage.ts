@@ -1,5 +1,5 @@
 /** Damage of a state and of its tables, as the fields that decide its repair. */
-import { type ErrorHints, ThemisError } from '../../runtime/base/index.js';
+import { type ErrorHints, ThemisError } from '../../runtime/base/index.ts';
 
 /** Plain data, sent between threads and kept in the corruption marker. */
 export interface StateDamage {

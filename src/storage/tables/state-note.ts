@@ -8,9 +8,9 @@ import {
   readU64,
   viewOf,
   writeU64,
-} from '../../runtime/base/index.js';
-import { type FileSystem, readSmallFile, withFile, writeWhole } from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+} from '../../runtime/base/index.ts';
+import { type FileSystem, readSmallFile, withFile, writeWhole } from '../../runtime/io/index.ts';
+import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
 
 export interface FolderFiles {
   readonly fileSystem: FileSystem;

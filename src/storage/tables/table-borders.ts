@@ -5,11 +5,11 @@
  * google/leveldb). The newer version then lies below the older one, where a get does not look, and
  * a deletion may be dropped altogether. The addon's LevelDB neither splits nor separates a key.
  */
-import { bufferOf, compareKeys } from '../../runtime/base/index.js';
-import type { FileHandle } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { checkLog } from './leveldb-log.js';
-import { LevelDbVersion, type LiveTable, type TableChange } from './leveldb-version.js';
+import { bufferOf, compareKeys } from '../../runtime/base/index.ts';
+import type { FileHandle } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { checkLog } from './leveldb-log.ts';
+import { LevelDbVersion, type LiveTable, type TableChange } from './leveldb-version.ts';
 
 export class TableBorders {
   readonly #manifest: FileHandle;

@@ -1,9 +1,9 @@
 /** The parity that the addon keeps in each table's file (native/leveldb/table_parity.h). */
 
-import { must } from '../../runtime/base/index.js';
-import { loadLevelCalls } from '../../runtime/kernel/index.js';
-import { storeError } from './leveldb-errors.js';
-import type { NamedTable } from './leveldb-version.js';
+import { must } from '../../runtime/base/index.ts';
+import { loadLevelCalls } from '../../runtime/kernel/index.ts';
+import { storeError } from './leveldb-errors.ts';
+import type { NamedTable } from './leveldb-version.ts';
 
 /** In the order of the addon's numbers. */
 const conditions = [

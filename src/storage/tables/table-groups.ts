@@ -8,8 +8,8 @@
  * compaction replaces neighbours together: so each snapshot encodes little more than the new
  * tables. That needs tables which are short beside a compaction (docs/internals/STATE.md).
  */
-import { compareBytes, MiB, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { compareBytes, MiB, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileHandle,
   type FileSystem,
@@ -18,11 +18,11 @@ import {
   unlessRefused,
   withFile,
   writeWhole,
-} from '../../runtime/io/index.js';
-import type { LiveTable, NamedTable } from './leveldb-version.js';
-import { tablesDamaged } from './state-damage.js';
-import type { FolderFiles } from './state-note.js';
-import { repairTable, type TableDeps, tableName } from './table-repair.js';
+} from '../../runtime/io/index.ts';
+import type { LiveTable, NamedTable } from './leveldb-version.ts';
+import { tablesDamaged } from './state-damage.ts';
+import type { FolderFiles } from './state-note.ts';
+import { repairTable, type TableDeps, tableName } from './table-repair.ts';
 
 /** Plain data, stored in the snapshot's description. */
 export interface TableGroup {

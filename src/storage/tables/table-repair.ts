@@ -1,11 +1,11 @@
 /** Verifies one table, and repairs it where the parity in its file suffices. */
-import { codeOf, isThemisError } from '../../runtime/base/index.js';
-import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.js';
-import { loadKernel } from '../../runtime/kernel/index.js';
-import { blockEntries, checkTable, dataBlocks, hasFooter } from './leveldb-table.js';
-import type { LiveTable, NamedTable } from './leveldb-version.js';
-import type { FolderFiles } from './state-note.js';
-import { type TableFiles, tableFiles } from './table-files.js';
+import { codeOf, isThemisError } from '../../runtime/base/index.ts';
+import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.ts';
+import { loadKernel } from '../../runtime/kernel/index.ts';
+import { blockEntries, checkTable, dataBlocks, hasFooter } from './leveldb-table.ts';
+import type { LiveTable, NamedTable } from './leveldb-version.ts';
+import type { FolderFiles } from './state-note.ts';
+import { type TableFiles, tableFiles } from './table-files.ts';
 
 export interface TableDeps extends FolderFiles {
   /** Null without the addon: tables are then verified, and never repaired. */

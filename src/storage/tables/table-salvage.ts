@@ -5,24 +5,24 @@
  * Otherwise it is copied with an empty block in the place of each damaged one, or is emptied if its
  * index is lost. The copy has the same length, so the MANIFEST stays valid.
  */
-import { compareKeys, ThemisError } from '../../runtime/base/index.js';
-import { type FileHandle, readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.js';
-import { rewriteStaleKeys } from './classic-order.js';
-import { repairLevelDb } from './leveldb-audit.js';
+import { compareKeys, ThemisError } from '../../runtime/base/index.ts';
+import { type FileHandle, readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.ts';
+import { rewriteStaleKeys } from './classic-order.ts';
+import { repairLevelDb } from './leveldb-audit.ts';
 import {
   blockEntries,
   dataBlocks,
   emptyBlock,
   emptyTable,
   hideMetaBlocks,
-} from './leveldb-table.js';
-import { tablesIn } from './leveldb-unused.js';
-import type { LiveTable } from './leveldb-version.js';
-import { type LinkedSnapshot, linkedManifest } from './linked-snapshot.js';
-import { groupOf, type LinkingDeps, linkTables, rebuildIn } from './linked-snapshot-restore.js';
-import type { DamagedKeyRange, TableLosses } from './state-damage.js';
-import { copyFile } from './table-groups.js';
-import { repairTable, type TableDeps, tableName } from './table-repair.js';
+} from './leveldb-table.ts';
+import { tablesIn } from './leveldb-unused.ts';
+import type { LiveTable } from './leveldb-version.ts';
+import { type LinkedSnapshot, linkedManifest } from './linked-snapshot.ts';
+import { groupOf, type LinkingDeps, linkTables, rebuildIn } from './linked-snapshot-restore.ts';
+import type { DamagedKeyRange, TableLosses } from './state-damage.ts';
+import { copyFile } from './table-groups.ts';
+import { repairTable, type TableDeps, tableName } from './table-repair.ts';
 
 /**
  * Reads every table of a folder that may be in use. Repairs it by its own parity, or by that of a

@@ -5,10 +5,10 @@
  * damaged header. The checksums of that garbage fail, and `known` counts the records before it. A
  * damaged payload affects only its own record.
  */
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type BatchHeader, batchHeaderBytes, recordsMaxOf } from './batch.js';
-import { nextChain, recordBytes, recordHeaderBytes, recordOffsets } from './record.js';
-import type { SegmentWindow } from './segment-window.js';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type BatchHeader, batchHeaderBytes, recordsMaxOf } from './batch.ts';
+import { nextChain, recordBytes, recordHeaderBytes, recordOffsets } from './record.ts';
+import type { SegmentWindow } from './segment-window.ts';
 
 export class BatchChecker {
   readonly #kernel: Kernel;

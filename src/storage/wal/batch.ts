@@ -32,10 +32,10 @@ import {
   readU64,
   viewOf,
   writeU64,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { nextChain, recordBytes, recordHeaderBytes, recordWords } from './record.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { nextChain, recordBytes, recordHeaderBytes, recordWords } from './record.ts';
 
 export const batchHeaderBytes = 64;
 export const batchMagic = 0x48435442;

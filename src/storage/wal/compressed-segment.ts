@@ -14,11 +14,11 @@
  *
  * Nothing can be torn: the file gets its name after it is synced.
  */
-import { KiB, MiB, ThemisError, viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, readDamaged, writeWhole } from '../../runtime/io/index.js';
-import { checkSeal, decompressInto, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { segmentDataOffset } from './segment.js';
+import { KiB, MiB, ThemisError, viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileHandle, readDamaged, writeWhole } from '../../runtime/io/index.ts';
+import { checkSeal, decompressInto, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { segmentDataOffset } from './segment.ts';
 
 export type SegmentFile = Pick<FileHandle, 'read' | 'size' | 'close'>;
 

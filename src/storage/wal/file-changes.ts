@@ -6,7 +6,7 @@
  * while the other thread does the same. That is safe, because both keep the order, a change of a
  * missing file counts as done, and the log never reuses a name that a change has removed.
  */
-import { type FileSystem, unlessRefused, withFile } from '../../runtime/io/index.js';
+import { type FileSystem, unlessRefused, withFile } from '../../runtime/io/index.ts';
 
 /** Plain data, sent between threads. The failure of an optional change costs only space. */
 export type FileChange = { readonly path: string; readonly isOptional?: true } & (

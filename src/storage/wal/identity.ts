@@ -1,5 +1,5 @@
 /** Every file header carries the identity, so that a node never uses another node's files. */
-import { bufferOf, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, ThemisError } from '../../runtime/base/index.ts';
 
 export const identityBytes = 16;
 

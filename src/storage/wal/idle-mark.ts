@@ -8,16 +8,16 @@
  * 13 of 112 bytes: both checksums (8), kind, stream (4), and more.
  */
 
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 import {
   type BatchLinkage,
   BatchSealer,
   batchHeaderBytes,
   markStream,
   StreamIndexes,
-} from './batch.js';
-import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
+} from './batch.ts';
+import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.ts';
 
 const markBytes = batchHeaderBytes + recordHeaderBytes;
 /** A batch with up to this many wrong bytes still counts as a mark. */

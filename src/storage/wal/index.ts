@@ -4,36 +4,36 @@
  * damaged records are never treated as absent.
  * May import: base, config, io, telemetry, kernel, pool.
  */
-export type { Damage } from './damage.js';
-export { checkIdentity, type Identity, identityBytes } from './identity.js';
-export { InlineCommit } from './inline-commit.js';
-export { Log } from './log.js';
-export type { LogDriver } from './log-driver.js';
-export { LogInlineDriver } from './log-inline-driver.js';
-export { LogLoop, type LogMeter } from './log-loop.js';
-export { LogReader, positionOf } from './log-reader.js';
-export type { LogRecord } from './log-record.js';
-export type { LogTail } from './log-tail.js';
-export { LogThread } from './log-thread.js';
-export { LogThreadDriver } from './log-thread-driver.js';
-export { LogWriter, type LogWriterStatus } from './log-writer.js';
-export { giveUpSegments, isSuperseded, missingText } from './missing-segments.js';
+export type { Damage } from './damage.ts';
+export { checkIdentity, type Identity, identityBytes } from './identity.ts';
+export { InlineCommit } from './inline-commit.ts';
+export { Log } from './log.ts';
+export type { LogDriver } from './log-driver.ts';
+export { LogInlineDriver } from './log-inline-driver.ts';
+export { LogLoop, type LogMeter } from './log-loop.ts';
+export { LogReader, positionOf } from './log-reader.ts';
+export type { LogRecord } from './log-record.ts';
+export type { LogTail } from './log-tail.ts';
+export { LogThread } from './log-thread.ts';
+export { LogThreadDriver } from './log-thread-driver.ts';
+export { LogWriter, type LogWriterStatus } from './log-writer.ts';
+export { giveUpSegments, isSuperseded, missingText } from './missing-segments.ts';
 export {
   createPreparationPool,
   makeBallast,
   mayStartThread,
   type PreparationPool,
   preparationThreads,
-} from './preparation.js';
-export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-export { type RecoveredLog, recoverLog, requireSegments } from './recovery.js';
+} from './preparation.ts';
+export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.ts';
+export { type RecoveredLog, recoverLog, requireSegments } from './recovery.ts';
 export {
   isShortOfSpace,
   logDirectory,
   releaseReserve,
   spendReserve,
   withWholeReserve,
-} from './reserve.js';
+} from './reserve.ts';
 export {
   logControlWords,
   logWords,
@@ -41,12 +41,12 @@ export {
   RingWriter,
   unitBytes,
   unitsBetween,
-} from './ring.js';
-export { type LogIdentity, segmentName, segmentSequence, segmentSequences } from './segment.js';
-export { checkSegment } from './segment-check.js';
-export { segmentBytesOf } from './segment-files.js';
-export { historySequence, mayHaveRecordsUpTo } from './segment-history.js';
-export { serveLogs } from './serve-logs.js';
+} from './ring.ts';
+export { type LogIdentity, segmentName, segmentSequence, segmentSequences } from './segment.ts';
+export { checkSegment } from './segment-check.ts';
+export { segmentBytesOf } from './segment-files.ts';
+export { historySequence, mayHaveRecordsUpTo } from './segment-history.ts';
+export { serveLogs } from './serve-logs.ts';
 export {
   adoptSnapshot,
   listSnapshots,
@@ -55,11 +55,11 @@ export {
   type SnapshotSetAside,
   setSnapshotAside,
   snapshotPath,
-} from './snapshot-folder.js';
-export { openSnapshot, type SnapshotEntry, verifySnapshot } from './snapshot-reader.js';
-export { SnapshotWriter } from './snapshot-writer.js';
-export { type SpaceLevel, shortestSegmentBytes, spaceLevels } from './space-plan.js';
-export { StateHash } from './state-hash.js';
+} from './snapshot-folder.ts';
+export { openSnapshot, type SnapshotEntry, verifySnapshot } from './snapshot-reader.ts';
+export { SnapshotWriter } from './snapshot-writer.ts';
+export { type SpaceLevel, shortestSegmentBytes, spaceLevels } from './space-plan.ts';
+export { StateHash } from './state-hash.ts';
 export {
   raiseInSuperblock,
   readSuperblock,
@@ -68,6 +68,6 @@ export {
   superblockPath,
   superblockVersions,
   writeSuperblock,
-} from './superblock.js';
-export type { SyncMode } from './sync-mode.js';
-export { TailLoan } from './tail-loan.js';
+} from './superblock.ts';
+export type { SyncMode } from './sync-mode.ts';
+export { TailLoan } from './tail-loan.ts';

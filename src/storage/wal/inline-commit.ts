@@ -3,7 +3,7 @@
  * It only appends a batch to the current segment, with the bytes that the log thread would write.
  * Rotation, padding, marks, space and failed writes stay with the log thread.
  */
-import { KiB, viewOf } from '../../runtime/base/index.js';
+import { KiB, viewOf } from '../../runtime/base/index.ts';
 import {
   alignedBytes,
   type Clock,
@@ -11,17 +11,17 @@ import {
   type FileSystem,
   systemFailure,
   writeWhole,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { outcomeOf } from '../../runtime/pool/index.js';
-import { BatchSealer, batchBlockBytes, batchHeaderBytes, StreamIndexes } from './batch.js';
-import type { LogMeter } from './log-loop.js';
-import { readRecordHeader } from './record.js';
-import { logDirectory } from './reserve.js';
-import { logWords, RingReader, unitBytes, unitsBetween } from './ring.js';
-import { segmentName } from './segment.js';
-import { openInMode, type SyncMode, syncModes } from './sync-mode.js';
-import type { LentTail, TailLoan } from './tail-loan.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { outcomeOf } from '../../runtime/pool/index.ts';
+import { BatchSealer, batchBlockBytes, batchHeaderBytes, StreamIndexes } from './batch.ts';
+import type { LogMeter } from './log-loop.ts';
+import { readRecordHeader } from './record.ts';
+import { logDirectory } from './reserve.ts';
+import { logWords, RingReader, unitBytes, unitsBetween } from './ring.ts';
+import { segmentName } from './segment.ts';
+import { openInMode, type SyncMode, syncModes } from './sync-mode.ts';
+import type { LentTail, TailLoan } from './tail-loan.ts';
 
 /** Above this size the write takes so long that the saved wake-ups do not matter. */
 const batchBytesMax = 128 * KiB;

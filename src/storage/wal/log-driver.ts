@@ -2,9 +2,9 @@
  * Connects the log's producer to its loop, which runs in a thread in production and inline in the
  * simulator. The producer changes shared words; the driver only wakes and watches.
  */
-import { defect } from '../../runtime/base/index.js';
-import { isTransient } from '../../runtime/io/index.js';
-import type { LogWriter } from './log-writer.js';
+import { defect } from '../../runtime/base/index.ts';
+import { isTransient } from '../../runtime/io/index.ts';
+import type { LogWriter } from './log-writer.ts';
 
 /** The rare requests to the log that its writer answers, wherever its loop runs. */
 const requests = [

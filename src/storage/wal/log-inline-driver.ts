@@ -2,11 +2,11 @@
  * Drives the log in the thread that uses it: for the simulator and for tests, with the same loop
  * and the same bytes. Steps run when the injected scheduler says so.
  */
-import { isTransient } from '../../runtime/io/index.js';
-import { afterError, answerRequest, type LogDriver } from './log-driver.js';
-import type { LogLoop, StepResult } from './log-loop.js';
-import type { LogWriter } from './log-writer.js';
-import { spaceLevels } from './space-plan.js';
+import { isTransient } from '../../runtime/io/index.ts';
+import { afterError, answerRequest, type LogDriver } from './log-driver.ts';
+import type { LogLoop, StepResult } from './log-loop.ts';
+import type { LogWriter } from './log-writer.ts';
+import { spaceLevels } from './space-plan.ts';
 
 /** A request that failed transiently and will be retried. */
 interface Postponed {

@@ -10,14 +10,14 @@
  * published as durable after it.
  */
 
-import { assert, KiB, MiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { isTransient, type TransientFailure } from '../../runtime/io/index.js';
-import { outcomeOf } from '../../runtime/pool/index.js';
-import type { LogWriter } from './log-writer.js';
-import { logPhases, logWords, RingReader, refusalBits, unitBytes, unitsBetween } from './ring.js';
-import { type SpaceLevel, spaceLevels } from './space-plan.js';
-import type { TailLoan } from './tail-loan.js';
+import { assert, KiB, MiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { isTransient, type TransientFailure } from '../../runtime/io/index.ts';
+import { outcomeOf } from '../../runtime/pool/index.ts';
+import type { LogWriter } from './log-writer.ts';
+import { logPhases, logWords, RingReader, refusalBits, unitBytes, unitsBetween } from './ring.ts';
+import { type SpaceLevel, spaceLevels } from './space-plan.ts';
+import type { TailLoan } from './tail-loan.ts';
 
 /** Receives the loop's measurements, which metrics read from shared memory. */
 export interface LogMeter {

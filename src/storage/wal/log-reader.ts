@@ -5,21 +5,21 @@
  * The reader verifies everything again. It is given a limit, the log position up to which the log
  * is written, and never looks past it.
  */
-import { isZero, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, systemFailure } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { applyMask, type BatchHeader, batchBlockBytes, readBatchHeader } from './batch.js';
-import { BatchChecker } from './batch-checker.js';
-import { CompressedSegment, isCompressed, type SegmentFile } from './compressed-segment.js';
-import { fillRecord, LogRecord } from './log-record.js';
-import type { LogTail } from './log-tail.js';
-import { recordKinds } from './record.js';
-import { logDirectory } from './reserve.js';
-import { decodeSegmentHeader, segmentDataOffset, segmentName, segmentTag } from './segment.js';
-import { inspectSegment } from './segment-files.js';
-import { historyName } from './segment-history.js';
-import { SegmentWindow } from './segment-window.js';
+import { isZero, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileSystem, systemFailure } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { applyMask, type BatchHeader, batchBlockBytes, readBatchHeader } from './batch.ts';
+import { BatchChecker } from './batch-checker.ts';
+import { CompressedSegment, isCompressed, type SegmentFile } from './compressed-segment.ts';
+import { fillRecord, LogRecord } from './log-record.ts';
+import type { LogTail } from './log-tail.ts';
+import { recordKinds } from './record.ts';
+import { logDirectory } from './reserve.ts';
+import { decodeSegmentHeader, segmentDataOffset, segmentName, segmentTag } from './segment.ts';
+import { inspectSegment } from './segment-files.ts';
+import { historyName } from './segment-history.ts';
+import { SegmentWindow } from './segment-window.ts';
 
 export interface LogReaderDeps {
   readonly fileSystem: FileSystem;

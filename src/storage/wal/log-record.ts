@@ -2,8 +2,8 @@
  * A record as recovery and the reader deliver it. One object is reused for a whole scan: it and its
  * memory are valid only during the callback.
  */
-import { recordHeaderBytes, recordWords } from './record.js';
-import type { SegmentWindow } from './segment-window.js';
+import { recordHeaderBytes, recordWords } from './record.ts';
+import type { SegmentWindow } from './segment-window.ts';
 
 export class LogRecord {
   kind = 0;

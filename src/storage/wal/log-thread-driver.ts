@@ -1,16 +1,16 @@
 /** Drives the log in its own thread: wakes it through shared words and watches its signal. */
-import { ThemisError } from '../../runtime/base/index.js';
-import { setImmediate } from '../../runtime/io/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { setImmediate } from '../../runtime/io/index.ts';
 import {
   type Outcome,
   outcomeOf,
   outcomeValue,
   type ThreadPart,
-} from '../../runtime/pool/index.js';
-import type { FileChange } from './file-changes.js';
-import type { LogDriver } from './log-driver.js';
-import type { Preparation, PrepareFile } from './preparation.js';
-import { logPhases, logWords } from './ring.js';
+} from '../../runtime/pool/index.ts';
+import type { FileChange } from './file-changes.ts';
+import type { LogDriver } from './log-driver.ts';
+import type { Preparation, PrepareFile } from './preparation.ts';
+import { logPhases, logWords } from './ring.ts';
 
 /** Events from the log thread: why it ended, or work on its files. */
 export type LogThreadEvent =

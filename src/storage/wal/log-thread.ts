@@ -12,20 +12,20 @@
  *   a spare, the ballast the log continues in its segments; on a full disk only with deletes
  *   a request            its answer waits
  */
-import { isThemisError, MiB, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type Clock, isTransient, type TransientCode } from '../../runtime/io/index.js';
+import { isThemisError, MiB, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type Clock, isTransient, type TransientCode } from '../../runtime/io/index.ts';
 import {
   type Outcome,
   outcomeValue,
   type ThreadPort,
   type ThreadRequest,
-} from '../../runtime/pool/index.js';
-import { afterError, answerRequest } from './log-driver.js';
-import type { LogLoop } from './log-loop.js';
-import type { LogWriter } from './log-writer.js';
-import { logWords } from './ring.js';
-import { spaceLevels } from './space-plan.js';
+} from '../../runtime/pool/index.ts';
+import { afterError, answerRequest } from './log-driver.ts';
+import type { LogLoop } from './log-loop.ts';
+import type { LogWriter } from './log-writer.ts';
+import { logWords } from './ring.ts';
+import { spaceLevels } from './space-plan.ts';
 
 /** After this long without a record the log marks its end. */
 const idleMs = 20;

@@ -13,20 +13,20 @@
  * - A segment is opened only when everything in the one before is synced.
  */
 
-import { assert, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { type FileHandle, isTransient, systemFailure, writeWhole } from '../../runtime/io/index.js';
-import { BatchSealer, batchBlockBytes, batchHeaderBytes, StreamIndexes } from './batch.js';
-import type { FileChange } from './file-changes.js';
-import { markRecord } from './idle-mark.js';
-import type { LogTail } from './log-tail.js';
-import type { Preparation } from './preparation.js';
-import { SealedSegments } from './sealed-segments.js';
-import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
-import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
-import type { SpacePlan } from './space-plan.js';
-import { type RaisedField, raiseInSuperblock } from './superblock.js';
-import { openSynced, type SyncedFile, type SyncMode, syncModes } from './sync-mode.js';
-import type { LentTail, WriterTail } from './tail-loan.js';
+import { assert, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { type FileHandle, isTransient, systemFailure, writeWhole } from '../../runtime/io/index.ts';
+import { BatchSealer, batchBlockBytes, batchHeaderBytes, StreamIndexes } from './batch.ts';
+import type { FileChange } from './file-changes.ts';
+import { markRecord } from './idle-mark.ts';
+import type { LogTail } from './log-tail.ts';
+import type { Preparation } from './preparation.ts';
+import { SealedSegments } from './sealed-segments.ts';
+import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.ts';
+import { SegmentStore, type SegmentStoreDeps } from './segment-store.ts';
+import type { SpacePlan } from './space-plan.ts';
+import { type RaisedField, raiseInSuperblock } from './superblock.ts';
+import { openSynced, type SyncedFile, type SyncMode, syncModes } from './sync-mode.ts';
+import type { LentTail, WriterTail } from './tail-loan.ts';
 
 export interface LogWriterDeps extends SegmentStoreDeps {
   readonly identity: LogIdentity;

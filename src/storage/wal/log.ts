@@ -9,16 +9,16 @@
  * sync returned (with `sync` durability); after `failed` nothing is reported durable any more.
  */
 
-import { assert, KiB, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { DiskLane } from '../../runtime/io/index.js';
-import type { InlineCommit } from './inline-commit.js';
-import type { LogDriver, LogRequest } from './log-driver.js';
-import type { LogUsage, LogWriter, LogWriterStatus } from './log-writer.js';
-import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-import { logPhases, logWords, RingWriter, refusalBits, unitBytes, unitsBetween } from './ring.js';
-import { levelWithState, type SpaceLevel, spaceLevels } from './space-plan.js';
-import type { RaisedField } from './superblock.js';
+import { assert, KiB, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { DiskLane } from '../../runtime/io/index.ts';
+import type { InlineCommit } from './inline-commit.ts';
+import type { LogDriver, LogRequest } from './log-driver.ts';
+import type { LogUsage, LogWriter, LogWriterStatus } from './log-writer.ts';
+import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.ts';
+import { logPhases, logWords, RingWriter, refusalBits, unitBytes, unitsBetween } from './ring.ts';
+import { levelWithState, type SpaceLevel, spaceLevels } from './space-plan.ts';
+import type { RaisedField } from './superblock.ts';
 
 export interface LogListener {
   /** Records of `stream` up to `index` are durable; they end at ring position `position`. */

@@ -5,9 +5,9 @@
  * `<first>-<last>.lost` in the log's folder records that permanently: a log with such files never
  * reuses a sequence. A *superseded* segment gets the suffix `.superseded` and is not read.
  */
-import type { FileSystem } from '../../runtime/io/index.js';
-import { logDirectory } from './reserve.js';
-import { segmentName } from './segment.js';
+import type { FileSystem } from '../../runtime/io/index.ts';
+import { logDirectory } from './reserve.ts';
+import { segmentName } from './segment.ts';
 
 /** An inclusive range of segment sequences. */
 export interface SegmentRange {

@@ -5,7 +5,7 @@
  * full disk. A store at rest has flushed its memtables, so a share of its size is enough. The limit
  * then doubles as writes resume, and always covers twice the bytes that were logged since the rest.
  */
-import { MiB } from '../../runtime/base/index.js';
+import { MiB } from '../../runtime/base/index.ts';
 
 const storeParts = 64;
 const limitBytesMin = 1 * MiB;

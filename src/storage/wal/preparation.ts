@@ -9,8 +9,8 @@ import {
   type BackgroundScheduler,
   restsOf,
   type ThreadThrottle,
-} from '../../runtime/background/index.js';
-import { isThemisError, KiB, ThemisError } from '../../runtime/base/index.js';
+} from '../../runtime/background/index.ts';
+import { isThemisError, KiB, ThemisError } from '../../runtime/base/index.ts';
 import {
   type FileHandle,
   type FileSystem,
@@ -22,8 +22,8 @@ import {
   unlessRefused,
   withFile,
   writeWhole,
-} from '../../runtime/io/index.js';
-import { loadKernel } from '../../runtime/kernel/index.js';
+} from '../../runtime/io/index.ts';
+import { loadKernel } from '../../runtime/kernel/index.ts';
 import {
   createThreadPool,
   type Outcome,
@@ -32,12 +32,12 @@ import {
   type ThreadPool,
   type WarmablePool,
   workerUrls,
-} from '../../runtime/pool/index.js';
-import { compressSegment } from './compressed-segment.js';
-import { applyChange, type FileChange } from './file-changes.js';
-import { logPhases, logWords } from './ring.js';
-import { copyPaths } from './segment-history.js';
-import { SegmentPreallocator, stepBytes } from './segment-preallocator.js';
+} from '../../runtime/pool/index.ts';
+import { compressSegment } from './compressed-segment.ts';
+import { applyChange, type FileChange } from './file-changes.ts';
+import { logPhases, logWords } from './ring.ts';
+import { copyPaths } from './segment-history.ts';
+import { SegmentPreallocator, stepBytes } from './segment-preallocator.ts';
 
 /** Plain data, sent between threads. */
 export type Preparation =

@@ -19,7 +19,7 @@
  * stream, index, ballot and payload; the log thread seals the rest when it forms a batch.
  * Example: a 100-byte payload takes alignUp(48 + 100, 8) = 152 bytes.
  */
-import { readU64, writeU64 } from '../../runtime/base/index.js';
+import { readU64, writeU64 } from '../../runtime/base/index.ts';
 
 export const recordHeaderBytes = 48;
 

@@ -8,12 +8,12 @@
  *   that failed, the page cache may hold clean pages that never reached the disk.
  */
 import { basename, dirname } from 'node:path';
-import { alignUp } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, type FileSystem, withFile, writeWhole } from '../../runtime/io/index.js';
-import type { BlockRepair } from './recovery-scan.js';
-import type { FoundSegment } from './segment-files.js';
-import { SegmentWindow } from './segment-window.js';
+import { alignUp } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileHandle, type FileSystem, withFile, writeWhole } from '../../runtime/io/index.ts';
+import type { BlockRepair } from './recovery-scan.ts';
+import type { FoundSegment } from './segment-files.ts';
+import { SegmentWindow } from './segment-window.ts';
 
 const chunkBytes = 1 << 20;
 

@@ -6,10 +6,10 @@
  * batch when the batch header is bad too. Records after damage are delivered; the damages list the
  * gaps. Only where loss is accepted does a damage or a gap end the log.
  */
-import { alignUp, invalid, KiB, type ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, parentOf } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { alignUp, invalid, KiB, type ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileHandle, parentOf } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
 import {
   applyMask,
   type BatchHeader,
@@ -18,20 +18,20 @@ import {
   markStream,
   readBatchHeader,
   shortenBatch,
-} from './batch.js';
-import { BatchChecker } from './batch-checker.js';
-import { DamageLedger, type RecordName } from './damage.js';
-import { isDamagedMark, markAt } from './idle-mark.js';
-import { fillRecord, LogRecord } from './log-record.js';
-import type { SegmentExtent } from './log-tail.js';
-import { missingText } from './missing-segments.js';
-import { readRecordHeader, recordKinds, recordOffsets } from './record.js';
-import type { SkippedSegment } from './recovery-start.js';
-import { decideRecovery, type RecoveryInputs } from './recovery-table.js';
-import { segmentDataOffset } from './segment.js';
-import type { FoundSegment } from './segment-files.js';
-import { SegmentSurvey } from './segment-survey.js';
-import { SegmentWindow } from './segment-window.js';
+} from './batch.ts';
+import { BatchChecker } from './batch-checker.ts';
+import { DamageLedger, type RecordName } from './damage.ts';
+import { isDamagedMark, markAt } from './idle-mark.ts';
+import { fillRecord, LogRecord } from './log-record.ts';
+import type { SegmentExtent } from './log-tail.ts';
+import { missingText } from './missing-segments.ts';
+import { readRecordHeader, recordKinds, recordOffsets } from './record.ts';
+import type { SkippedSegment } from './recovery-start.ts';
+import { decideRecovery, type RecoveryInputs } from './recovery-table.ts';
+import { segmentDataOffset } from './segment.ts';
+import type { FoundSegment } from './segment-files.ts';
+import { SegmentSurvey } from './segment-survey.ts';
+import { SegmentWindow } from './segment-window.ts';
 
 export interface RecoveryScanDeps {
   readonly kernel: Kernel;

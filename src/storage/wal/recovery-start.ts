@@ -5,15 +5,15 @@
  * Only segments that look whole are skipped. The scan begins before the first one that is missing,
  * short or unreadable, and so reports it.
  */
-import { viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { applyMask, batchHeaderBytes, readBatchHeader, wordsOf } from './batch.js';
-import type { StreamRange } from './damage.js';
-import { type RecordHeader, readRecordHeader, recordHeaderBytes, recordKinds } from './record.js';
-import { segmentDataOffset } from './segment.js';
-import type { FoundSegment } from './segment-files.js';
+import { viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileHandle, type FileSystem, readDamaged, withFile } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { applyMask, batchHeaderBytes, readBatchHeader, wordsOf } from './batch.ts';
+import type { StreamRange } from './damage.ts';
+import { type RecordHeader, readRecordHeader, recordHeaderBytes, recordKinds } from './record.ts';
+import { segmentDataOffset } from './segment.ts';
+import type { FoundSegment } from './segment-files.ts';
 
 /** The last applied record of a log that has only one stream. */
 export interface AppliedRecord {

@@ -18,7 +18,7 @@
  *
  * Segments are synced before the next one is opened, hence a sealed segment is never torn.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert } from '../../runtime/base/index.ts';
 
 export type RecoveryDecision = 'end' | 'torn' | 'repair' | 'corrupt' | 'unknown';
 

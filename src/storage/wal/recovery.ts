@@ -11,19 +11,19 @@
  * Damage is returned, not thrown: only the engine can check whether the state already contains the
  * damaged records. It must not use the log unless that is proved.
  */
-import { assert, defect, probe, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { coded, type FileSystem, withFile } from '../../runtime/io/index.js';
-import type { Damage, StreamRange } from './damage.js';
-import type { LogRecord } from './log-record.js';
-import type { LogTail } from './log-tail.js';
+import { assert, defect, probe, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { coded, type FileSystem, withFile } from '../../runtime/io/index.ts';
+import type { Damage, StreamRange } from './damage.ts';
+import type { LogRecord } from './log-record.ts';
+import type { LogTail } from './log-tail.ts';
 import {
   gapsOf,
   givenUpSegments,
   missingText,
   type SegmentRange,
   withoutRanges,
-} from './missing-segments.js';
+} from './missing-segments.ts';
 import {
   fullSize,
   moveAside,
@@ -31,13 +31,13 @@ import {
   rewriteRegion,
   saveAside,
   zeroRegion,
-} from './recovery-repair.js';
-import { RecoveryScan, type ScanStop } from './recovery-scan.js';
-import { type AppliedRecord, type SkippedSegment, skippedSegments } from './recovery-start.js';
-import { logDirectory } from './reserve.js';
-import { encodeSegmentHeader, segmentDataOffset, segmentSequence, segmentTag } from './segment.js';
-import { type FindSegmentsDeps, type FoundSegment, findSegments } from './segment-files.js';
-import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
+} from './recovery-repair.ts';
+import { RecoveryScan, type ScanStop } from './recovery-scan.ts';
+import { type AppliedRecord, type SkippedSegment, skippedSegments } from './recovery-start.ts';
+import { logDirectory } from './reserve.ts';
+import { encodeSegmentHeader, segmentDataOffset, segmentSequence, segmentTag } from './segment.ts';
+import { type FindSegmentsDeps, type FoundSegment, findSegments } from './segment-files.ts';
+import { SegmentStore, type SegmentStoreDeps } from './segment-store.ts';
 
 export interface RecoverLogDeps extends SegmentStoreDeps, FindSegmentsDeps {
   /** Read buffer, at least as large as the writer's staging memory. */

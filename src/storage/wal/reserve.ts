@@ -3,8 +3,8 @@
  * a released ballast, so this file stays while the log runs, even on a full disk. A log without
  * room for a segment gets a part of it.
  */
-import { isThemisError, KiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { isThemisError, KiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileSystem,
   isIgnoredName,
@@ -13,9 +13,9 @@ import {
   systemFailure,
   unlessRefused,
   withFile,
-} from '../../runtime/io/index.js';
-import { writeFiller } from './preparation.js';
-import { openBytes, releasesForOpens } from './space-plan.js';
+} from '../../runtime/io/index.ts';
+import { writeFiller } from './preparation.ts';
+import { openBytes, releasesForOpens } from './space-plan.ts';
 
 const reserveName = 'reserve';
 /** The reserve grows by this much at least, so that a disk that stays full is rarely written. */

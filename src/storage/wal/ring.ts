@@ -15,8 +15,8 @@
  * call. (The order store-published, load-sleeping against store-sleeping, load-published is
  * sequentially consistent: one of the two sees the other.)
  */
-import { assert } from '../../runtime/base/index.js';
-import { recordHeaderBytes, recordOffsets } from './record.js';
+import { assert } from '../../runtime/base/index.ts';
+import { recordHeaderBytes, recordOffsets } from './record.ts';
 
 /** Kind of a header that only fills the end of the ring. */
 export const skipKind = 0xffff;

@@ -1,6 +1,6 @@
 /** The segments before the current one, and which streams still need them. */
-import { assert } from '../../runtime/base/index.js';
-import type { SegmentExtent } from './log-tail.js';
+import { assert } from '../../runtime/base/index.ts';
+import type { SegmentExtent } from './log-tail.ts';
 
 export class SealedSegments {
   readonly #segments: SegmentExtent[];

@@ -1,12 +1,12 @@
 /** Verifies one sealed segment of a log that is being written, and changes nothing. */
-import { must } from '../../runtime/base/index.js';
-import { systemFailure, withFile } from '../../runtime/io/index.js';
-import type { Damage } from './damage.js';
-import type { LogReaderDeps } from './log-reader.js';
-import { RecoveryScan } from './recovery-scan.js';
-import { logDirectory } from './reserve.js';
-import { segmentName, segmentSequences } from './segment.js';
-import { inspectSegment } from './segment-files.js';
+import { must } from '../../runtime/base/index.ts';
+import { systemFailure, withFile } from '../../runtime/io/index.ts';
+import type { Damage } from './damage.ts';
+import type { LogReaderDeps } from './log-reader.ts';
+import { RecoveryScan } from './recovery-scan.ts';
+import { logDirectory } from './reserve.ts';
+import { segmentName, segmentSequences } from './segment.ts';
+import { inspectSegment } from './segment-files.ts';
 
 export type SegmentCheckDeps = Required<
   Pick<LogReaderDeps, 'fileSystem' | 'kernel' | 'directory' | 'segmentBytes' | 'staging'>

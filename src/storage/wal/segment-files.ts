@@ -2,13 +2,13 @@
  * Finds the segments of a log and reads their headers: refuses those of another cluster, node or
  * version, and takes the good copy where one of the two is damaged.
  */
-import { bufferOf, invalid, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { checkIdentity, isSame } from './identity.js';
-import { currentSequences, type SegmentRange, supersede } from './missing-segments.js';
-import { logDirectory } from './reserve.js';
+import { bufferOf, invalid, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { checkIdentity, isSame } from './identity.ts';
+import { currentSequences, type SegmentRange, supersede } from './missing-segments.ts';
+import { logDirectory } from './reserve.ts';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
@@ -19,8 +19,8 @@ import {
   segmentName,
   segmentSequences,
   segmentTag,
-} from './segment.js';
-import type { SegmentStore } from './segment-store.js';
+} from './segment.ts';
+import type { SegmentStore } from './segment-store.ts';
 
 export interface FoundSegment {
   readonly sequence: number;

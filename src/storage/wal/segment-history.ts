@@ -6,11 +6,11 @@
  * `<sequence>.old.partial`, and renames that to `.old.ready` after a sync. Only the log's queue of
  * changes (file-changes.ts) replaces the segment, so a dropped file never returns.
  */
-import { assert } from '../../runtime/base/index.js';
-import { type FileSystem, unlessRefused } from '../../runtime/io/index.js';
-import { isCompressed } from './compressed-segment.js';
-import type { FileChanges } from './file-changes.js';
-import { segmentName, segmentSequence } from './segment.js';
+import { assert } from '../../runtime/base/index.ts';
+import { type FileSystem, unlessRefused } from '../../runtime/io/index.ts';
+import { isCompressed } from './compressed-segment.ts';
+import type { FileChanges } from './file-changes.ts';
+import { segmentName, segmentSequence } from './segment.ts';
 
 export function historyName(sequence: number): string {
   return segmentName(sequence).replace(/wal$/, 'old');

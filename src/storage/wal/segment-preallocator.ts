@@ -14,8 +14,8 @@
  * that takes no new space. When there is no space, one partial file is deleted in favour of
  * another: two halves would keep a full disk full.
  */
-import { isThemisError, MiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { isThemisError, MiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   alignedBytes,
   type FileHandle,
@@ -24,8 +24,8 @@ import {
   spaceOf,
   systemFailure,
   writeWhole,
-} from '../../runtime/io/index.js';
-import { openSynced } from './sync-mode.js';
+} from '../../runtime/io/index.ts';
+import { openSynced } from './sync-mode.ts';
 
 /** Bytes written and synced by one step. */
 export const stepBytes = 1 * MiB;

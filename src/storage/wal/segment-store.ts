@@ -26,8 +26,8 @@ import {
   MiB,
   must,
   ThemisError,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileSystem,
   makeSyncedFolder,
@@ -37,21 +37,21 @@ import {
   unlessRefused,
   withFile,
   writeWhole,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { FileChanges } from './file-changes.js';
-import { PoolLimit } from './pool-limit.js';
-import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
-import { logDirectory, Reserve } from './reserve.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { FileChanges } from './file-changes.ts';
+import { PoolLimit } from './pool-limit.ts';
+import { makeBallast, makeShortBallast, type Preparation } from './preparation.ts';
+import { logDirectory, Reserve } from './reserve.ts';
 import {
   encodeSegmentHeader,
   type SegmentHeader,
   segmentDataOffset,
   segmentName,
   segmentSequences,
-} from './segment.js';
-import { type KeptSegment, SegmentHistory } from './segment-history.js';
-import { SegmentPreallocator } from './segment-preallocator.js';
+} from './segment.ts';
+import { type KeptSegment, SegmentHistory } from './segment-history.ts';
+import { SegmentPreallocator } from './segment-preallocator.ts';
 import {
   openBytes,
   planSpace,
@@ -60,7 +60,7 @@ import {
   shortestSegmentBytes,
   spaceLevels,
   unmeasured,
-} from './space-plan.js';
+} from './space-plan.ts';
 
 export interface SegmentStoreDeps {
   readonly fileSystem: FileSystem;

@@ -6,12 +6,12 @@
  * database). Such a copy is older than the batch that holds it, so a candidate counts only when its
  * number is above the last one seen.
  */
-import { alignUp, isZero, KiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { FileHandle } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { type BatchHeader, batchBlockBytes, readBatchHeader } from './batch.js';
-import { SegmentWindow } from './segment-window.js';
+import { alignUp, isZero, KiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { FileHandle } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { type BatchHeader, batchBlockBytes, readBatchHeader } from './batch.ts';
+import { SegmentWindow } from './segment-window.ts';
 
 const windowBytes = 64 * KiB;
 

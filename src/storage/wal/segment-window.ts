@@ -5,11 +5,11 @@
  * Unreadable bytes (EIO, or a file shorter than a segment) are zero in the window and tracked as
  * unreadable. A short file has lost data, because segments have their full size before use.
  */
-import { assert, must, viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { readWhole, unlessRefused } from '../../runtime/io/index.js';
-import { wordsOf } from './batch.js';
-import type { SegmentFile } from './compressed-segment.js';
+import { assert, must, viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { readWhole, unlessRefused } from '../../runtime/io/index.ts';
+import { wordsOf } from './batch.ts';
+import type { SegmentFile } from './compressed-segment.ts';
 
 export class SegmentWindow {
   readonly bytes: Uint8Array;

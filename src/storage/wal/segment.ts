@@ -32,10 +32,10 @@
  * The header is synced before the file gets its name, so a crash never leaves a `.wal` file with
  * a torn header. Damage of one copy is repaired from the other.
  */
-import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { Identity } from './identity.js';
+import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { Identity } from './identity.ts';
 
 /** Where the first batch starts. */
 export const segmentDataOffset = 2 * limits.blockBytes;

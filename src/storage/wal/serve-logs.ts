@@ -7,9 +7,9 @@
  * about 25 us, and a few acknowledged callers soon send more records. Where several such threads
  * share few cores it does not spin at all.
  */
-import type { Clock } from '../../runtime/io/index.js';
-import type { LogThread } from './log-thread.js';
-import { logWords } from './ring.js';
+import type { Clock } from '../../runtime/io/index.ts';
+import type { LogThread } from './log-thread.ts';
+import { logWords } from './ring.ts';
 
 /** Records are expected back within this time; about two thread wake-ups. */
 const spinMs = 0.2;

@@ -1,9 +1,9 @@
 /** The entries inside a chunk of a snapshot: finding them, and hashing them. */
-import { viewOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { entryHeaderBytes } from './snapshot-file.js';
-import type { StateHash } from './state-hash.js';
+import { viewOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { entryHeaderBytes } from './snapshot-file.ts';
+import type { StateHash } from './state-hash.ts';
 
 /** Numbers per entry in an index: offset and length of its key, then of its value. */
 export const indexStride = 4;

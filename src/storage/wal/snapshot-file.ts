@@ -54,10 +54,10 @@
  * file of 8192 + 24 + 16 + 8 + 4096 = 12,336 bytes. Nothing can be torn: the file is written as
  * `.partial`, synced, read back and verified, and only then renamed (snapshot-writer.ts).
  */
-import { isZero, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { type Identity, identityBytes } from './identity.js';
+import { isZero, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { type Identity, identityBytes } from './identity.ts';
 
 /** The newest format that can be read. */
 export const snapshotVersion = 3;

@@ -8,14 +8,14 @@
  * A damaged snapshot is never deleted and never treated as absent: it is moved aside, and reported.
  * Names that are none of these are left alone.
  */
-import { codeOf, messageOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, makeSyncedFolder, moveAside, withFile } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { Identity } from './identity.js';
-import { type SnapshotManifest, snapshotIndex, snapshotName } from './snapshot-file.js';
-import { openSnapshot, verifySnapshot } from './snapshot-reader.js';
-import { partialSuffix } from './snapshot-writer.js';
+import { codeOf, messageOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { type FileSystem, makeSyncedFolder, moveAside, withFile } from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import type { Identity } from './identity.ts';
+import { type SnapshotManifest, snapshotIndex, snapshotName } from './snapshot-file.ts';
+import { openSnapshot, verifySnapshot } from './snapshot-reader.ts';
+import { partialSuffix } from './snapshot-writer.ts';
 
 export interface SnapshotFile {
   readonly path: string;

@@ -3,7 +3,7 @@
  * its keys, before any of its entries is handed out; the footer's totals are checked after the last
  * chunk. A consumer must not use the installed entries before the generator ends.
  */
-import { assert, codeOf, compareBytes, ThemisError, viewOf } from '../../runtime/base/index.js';
+import { assert, codeOf, compareBytes, ThemisError, viewOf } from '../../runtime/base/index.ts';
 import {
   type FileHandle,
   type FileSystem,
@@ -11,10 +11,10 @@ import {
   readWhole,
   withFile,
   writeWhole,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { checkIdentity, type Identity } from './identity.js';
-import { hashEntries, indexEntries, indexStride, kindAt, versionAt } from './snapshot-chunk.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { checkIdentity, type Identity } from './identity.ts';
+import { hashEntries, indexEntries, indexStride, kindAt, versionAt } from './snapshot-chunk.ts';
 import {
   chunkHeaderBytes,
   chunksStart,
@@ -29,8 +29,8 @@ import {
   snapshotCorrupt,
   snapshotIndex,
   snapshotVersion,
-} from './snapshot-file.js';
-import { StateHash } from './state-hash.js';
+} from './snapshot-file.ts';
+import { StateHash } from './state-hash.ts';
 
 export interface SnapshotEntry {
   /** A view over memory that nothing reuses; it may be kept. */

@@ -3,16 +3,16 @@
  * its folder synced. A crash before the rename leaves a `.partial`, which the next open removes;
  * after it, a whole snapshot.
  */
-import { assert, compareBytes, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert, compareBytes, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileHandle,
   type FileSystem,
   stateSpaceOf,
   writeWhole,
-} from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { hashEntries, indexEntries } from './snapshot-chunk.js';
+} from '../../runtime/io/index.ts';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { hashEntries, indexEntries } from './snapshot-chunk.ts';
 import {
   chunkHeaderBytes,
   chunksStart,
@@ -25,9 +25,9 @@ import {
   sealOf,
   snapshotBlockBytes,
   snapshotCorrupt,
-} from './snapshot-file.js';
-import { verifySnapshot } from './snapshot-reader.js';
-import { StateHash } from './state-hash.js';
+} from './snapshot-file.ts';
+import { verifySnapshot } from './snapshot-reader.ts';
+import { StateHash } from './state-hash.ts';
 
 export const partialSuffix = '.partial';
 

@@ -24,8 +24,8 @@
  * The last resort is to shed the log itself: to truncate it although no snapshot replaces it. Only
  * the owner of the state can do that, so the plan passes it on as a request.
  */
-import { assert, KiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert, KiB } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 /**
  * Each level includes the restrictions and the bits of the one before. So levels compare as

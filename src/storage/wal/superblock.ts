@@ -52,17 +52,17 @@ import {
   ThemisError,
   viewOf,
   writeU64,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type FileHandle,
   type FileSystem,
   readDamaged,
   withFile,
   writeWhole,
-} from '../../runtime/io/index.js';
-import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { checkIdentity, type Identity, identityBytes } from './identity.js';
+} from '../../runtime/io/index.ts';
+import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.ts';
+import { checkIdentity, type Identity, identityBytes } from './identity.ts';
 
 export const superblockCopies = 4;
 /**

@@ -11,15 +11,15 @@
  * and then refuse a write of 4 KiB: XFS with larger sectors, shares over SMB or 9P. So the open
  * tries one such write.
  */
-import { codeOf } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { codeOf } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   alignedBytes,
   type FileHandle,
   type FileSystem,
   readWhole,
   writeWhole,
-} from '../../runtime/io/index.js';
+} from '../../runtime/io/index.ts';
 
 export const syncModes = ['direct', 'dsync', 'fdatasync', 'buffered'] as const;
 export type SyncMode = (typeof syncModes)[number];

@@ -14,7 +14,7 @@ import {
   isErrorCode,
   messageOf,
   ThemisError,
-} from '../../runtime/base/index.js';
+} from '../../runtime/base/index.ts';
 
 const states = { kept: 0, offered: 1, borrowed: 2, wanted: 3 } as const;
 

@@ -10,8 +10,8 @@ import {
   type KeyRange,
   ThemisError,
   untilAborted,
-} from '../../runtime/base/index.js';
-import { limits, validateOptions } from '../../runtime/config/index.js';
+} from '../../runtime/base/index.ts';
+import { limits, validateOptions } from '../../runtime/config/index.ts';
 import {
   type FileSystem,
   folderBytes,
@@ -21,24 +21,24 @@ import {
   removeFolder,
   retrying,
   systemFailure,
-} from '../../runtime/io/index.js';
-import { asInternal, clearKeys, filtered, unlessDamaged } from '../../storage/state/index.js';
-import { isShortOfSpace, releaseReserve } from '../../storage/wal/index.js';
-import { refuseHalfRestored, unfinishedRestore } from '../contract/index.js';
-import { givingUp, takeOverFolder } from '../core/index.js';
-import type { SnapshotPin } from '../scans/index.js';
+} from '../../runtime/io/index.ts';
+import { asInternal, clearKeys, filtered, unlessDamaged } from '../../storage/state/index.ts';
+import { isShortOfSpace, releaseReserve } from '../../storage/wal/index.ts';
+import { refuseHalfRestored, unfinishedRestore } from '../contract/index.ts';
+import { givingUp, takeOverFolder } from '../core/index.ts';
+import type { SnapshotPin } from '../scans/index.ts';
 import {
   BackupFolder,
   type BackupFolderOptions,
   checkFolder,
   workFolderFor,
-} from './backup-folder.js';
-import { liveBytesAfter } from './backup-size.js';
-import { backupName } from './copied-values.js';
-import { type BackupPorts, type BackupTarget, Copy, diskIsFull, type WrittenCopy } from './copy.js';
-import type { Lineage } from './lineage.js';
-import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
-import { withTotals } from './progress-totals.js';
+} from './backup-folder.ts';
+import { liveBytesAfter } from './backup-size.ts';
+import { backupName } from './copied-values.ts';
+import { type BackupPorts, type BackupTarget, Copy, diskIsFull, type WrittenCopy } from './copy.ts';
+import type { Lineage } from './lineage.ts';
+import { type BackupOptions, type MirrorProgress, Pace } from './pace.ts';
+import { withTotals } from './progress-totals.ts';
 import {
   abortableSource,
   asBackupIfOne,
@@ -49,7 +49,7 @@ import {
   type RestoreProgress,
   type RestoreSource,
   sourceOfStore,
-} from './restore-source.js';
+} from './restore-source.ts';
 
 /** Result of a backup. `written` and `deleted` count the differences to the earlier one. */
 export interface BackupReport extends MirrorProgress {

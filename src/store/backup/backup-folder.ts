@@ -11,8 +11,8 @@
  * is then `<folder>/.themis-new`, and the entries of the complete copy move up one by one.
  */
 import { basename, dirname } from 'node:path';
-import { MiB, ThemisError } from '../../runtime/base/index.js';
-import { isUrl, limits } from '../../runtime/config/index.js';
+import { MiB, ThemisError } from '../../runtime/base/index.ts';
+import { isUrl, limits } from '../../runtime/config/index.ts';
 import {
   copyFolder,
   deletedPathIn,
@@ -23,7 +23,7 @@ import {
   makeFolder,
   removeFolder,
   unlessRefused,
-} from '../../runtime/io/index.js';
+} from '../../runtime/io/index.ts';
 import {
   acquireFolderLock,
   completesStore,
@@ -32,11 +32,11 @@ import {
   isNameOfData,
   workFolderOf,
   workName,
-} from '../core/index.js';
-import { backupName, CopiedValues } from './copied-values.js';
-import type { BackupPorts } from './copy.js';
-import { type Lineage, relationOf } from './lineage.js';
-import { whyOriginalKeeps } from './original-store.js';
+} from '../core/index.ts';
+import { backupName, CopiedValues } from './copied-values.ts';
+import type { BackupPorts } from './copy.ts';
+import { type Lineage, relationOf } from './lineage.ts';
+import { whyOriginalKeeps } from './original-store.ts';
 
 export interface BackupFolderOptions {
   readonly fileSystem: FileSystem;

@@ -10,10 +10,10 @@
  * Removals do not subtract the fixed costs of parity and of devices, which a fresh copy may lack.
  * So a small backup can exceed twice a fresh one, by less than 1 MiB.
  */
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { decodeManifest, deviceBytes } from '../../storage/blob/index.js';
-import { BlobReference } from '../../storage/state/index.js';
-import type { BackupEntry } from './entry-reader.js';
+import type { Kernel } from '../../runtime/kernel/index.ts';
+import { decodeManifest, deviceBytes } from '../../storage/blob/index.ts';
+import { BlobReference } from '../../storage/state/index.ts';
+import type { BackupEntry } from './entry-reader.ts';
 
 /** `unknown`: the copy does not record it, or an update ended after a removal. */
 export type LiveBytes = number | 'fresh' | 'unknown';

@@ -1,10 +1,10 @@
 /** Writes operations in batches of one shard each, many batches at a time and in no order. */
 
-import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { KiB, MiB, Waiters } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { PublicStore } from '../contract/index.js';
-import { inFittingBatches } from '../writes/index.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import { KiB, MiB, Waiters } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { PublicStore } from '../contract/index.ts';
+import { inFittingBatches } from '../writes/index.ts';
 
 /** Size at which a batch is written. */
 const batchBytes = 256 * KiB;

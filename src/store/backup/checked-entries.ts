@@ -2,15 +2,15 @@
  * Reads all data of a store that nothing writes to, which verifies every block and record. With the
  * addon two threads take a half each, and only large values and reserved keys reach the event loop.
  */
-import type { KeyRange } from '../../runtime/base/index.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
 import {
   type CheckedRecords,
   reservedKeysStart,
   type StoreCursor,
-} from '../../storage/state/index.js';
-import { isStateBroken } from '../../storage/tables/index.js';
-import type { DirectTables } from '../contract/index.js';
-import { EntryReader, type PageListener, sizeOfPage } from './entry-reader.js';
+} from '../../storage/state/index.ts';
+import { isStateBroken } from '../../storage/tables/index.ts';
+import type { DirectTables } from '../contract/index.ts';
+import { EntryReader, type PageListener, sizeOfPage } from './entry-reader.ts';
 
 export interface CheckedStore {
   /** Only for a `range` that has all keys of users. */

@@ -17,11 +17,11 @@
  */
 import { constants } from 'node:buffer';
 import { isAbsolute } from 'node:path';
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
-import type { BackgroundFiles } from '../../runtime/io/index.js';
-import { type BlobReference, blobOffset } from '../../storage/state/index.js';
-import type { LiveBytes } from './backup-size.js';
-import type { Lineage } from './lineage.js';
+import { messageOf, ThemisError } from '../../runtime/base/index.ts';
+import type { BackgroundFiles } from '../../runtime/io/index.ts';
+import { type BlobReference, blobOffset } from '../../storage/state/index.ts';
+import type { LiveBytes } from './backup-size.ts';
+import type { Lineage } from './lineage.ts';
 
 const format = 1;
 const header = { themis: 'backup', format };

@@ -1,32 +1,32 @@
 /** The store that a backup or a restore writes in its work folder, and then verifies. */
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { limits, type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { limits, type ThemisOptions, validateOptions } from '../../runtime/config/index.ts';
 import {
   type BackgroundFiles,
   type FileSystem,
   spaceOf,
   stateSpaceOf,
   type Timing,
-} from '../../runtime/io/index.js';
-import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
+} from '../../runtime/io/index.ts';
+import { type Kernel, loadKernel } from '../../runtime/kernel/index.ts';
 import {
   type BlobReference,
   belongsToData,
   EntryDigest,
   floorAbove,
   versionFloorKey,
-} from '../../storage/state/index.js';
-import { type OpenStore, type PublicStore, writeVersionFloor } from '../contract/index.js';
-import { givingUp } from '../core/index.js';
-import { commitsOf, type FeedPosition } from '../watch/index.js';
-import { diskBytesOf } from './backup-size.js';
-import type { WriteBatch } from './batch-writer.js';
-import { CopiedValues } from './copied-values.js';
-import type { BackupEntry } from './entry-reader.js';
-import { type Lineage, lineageWrite } from './lineage.js';
-import { isCopyOf, Mirror, type Removal, readBack } from './mirror.js';
-import { keyText, Omissions } from './omissions.js';
-import type { BackupOptions, MirrorProgress, Pace } from './pace.js';
+} from '../../storage/state/index.ts';
+import { type OpenStore, type PublicStore, writeVersionFloor } from '../contract/index.ts';
+import { givingUp } from '../core/index.ts';
+import { commitsOf, type FeedPosition } from '../watch/index.ts';
+import { diskBytesOf } from './backup-size.ts';
+import type { WriteBatch } from './batch-writer.ts';
+import { CopiedValues } from './copied-values.ts';
+import type { BackupEntry } from './entry-reader.ts';
+import { type Lineage, lineageWrite } from './lineage.ts';
+import { isCopyOf, Mirror, type Removal, readBack } from './mirror.ts';
+import { keyText, Omissions } from './omissions.ts';
+import type { BackupOptions, MirrorProgress, Pace } from './pace.ts';
 import {
   type BeforeFinish,
   dataRange,
@@ -35,8 +35,8 @@ import {
   sourceOfStore,
   withoutLost,
   withoutLostRanges,
-} from './restore-source.js';
-import { TableWriter } from './table-writer.js';
+} from './restore-source.ts';
+import { TableWriter } from './table-writer.ts';
 
 export interface BackupPorts extends Timing {
   readonly openStore: OpenStore;

@@ -1,6 +1,6 @@
 /** Entries of a cursor one by one, read many at a time. */
-import { harmless, MiB } from '../../runtime/base/index.js';
-import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
+import { harmless, MiB } from '../../runtime/base/index.ts';
+import { chunksOfKey, lengthOf } from '../../storage/blob/index.ts';
 import {
   BlobReference,
   bytesOfEntry,
@@ -8,7 +8,7 @@ import {
   readBy,
   type StoreCursor,
   type StoreEntry,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 
 export type BackupEntry = Readonly<StoreEntry>;
 

@@ -13,28 +13,28 @@
  * differences after 2.
  */
 import { randomUUID } from 'node:crypto';
-import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { keepProcessAlive, type Timing } from '../../runtime/io/index.js';
+import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { keepProcessAlive, type Timing } from '../../runtime/io/index.ts';
 import {
   asInternal,
   floorAbove,
   sagaKeysStart,
   userRange,
   versionFloorKey,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 import {
   type DataStore,
   decodeRestore,
   type RestoreRecord,
   refuseHalfRestored,
   restoreKey,
-} from '../contract/index.js';
-import { lineageWrite } from './lineage.js';
-import { Mirror, type MirrorCounts } from './mirror.js';
-import { type OutageDeps, repeated } from './outages.js';
-import type { Pace } from './pace.js';
-import { RestoreClaim } from './restore-claim.js';
+} from '../contract/index.ts';
+import { lineageWrite } from './lineage.ts';
+import { Mirror, type MirrorCounts } from './mirror.ts';
+import { type OutageDeps, repeated } from './outages.ts';
+import type { Pace } from './pace.ts';
+import { RestoreClaim } from './restore-claim.ts';
 import {
   type BeforeFinish,
   checkSource,
@@ -42,7 +42,7 @@ import {
   type RestoreProgress,
   type RestoreSource,
   withoutExpired,
-} from './restore-source.js';
+} from './restore-source.ts';
 
 export interface FillDeps extends Timing {
   readonly source: RestoreSource;

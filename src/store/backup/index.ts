@@ -9,45 +9,45 @@
  * - The versions of a copy are above those of its source.
  */
 
-export type { ArchiveObjects } from './archive/archive-objects.js';
+export type { ArchiveObjects } from './archive/archive-objects.ts';
 export {
   openArchive,
   type RestorePoint,
   recordRestore,
   restorePointAt,
-} from './archive/archive-reader.js';
-export { Archiver } from './archive/archiver.js';
+} from './archive/archive-reader.ts';
+export { Archiver } from './archive/archiver.ts';
 export {
   afterSilence,
   branchText,
   chooseBranch,
   hasData,
   readBranches,
-} from './archive/branches.js';
-export { descriptorName } from './archive/descriptor-name.js';
-export { readsBlank } from './archive/histories.js';
-export { wholeTimes } from './archive/holes.js';
-export { keysText, lackingKeys } from './archive/lacking-values.js';
-export type { ReplayListener } from './archive/moment.js';
-export { rehearse } from './archive/rehearsal.js';
-export { parseTime, readContents, timeText } from './archive/spans.js';
-export type { TimeSpan } from './archive/timeline.js';
+} from './archive/branches.ts';
+export { descriptorName } from './archive/descriptor-name.ts';
+export { readsBlank } from './archive/histories.ts';
+export { wholeTimes } from './archive/holes.ts';
+export { keysText, lackingKeys } from './archive/lacking-values.ts';
+export type { ReplayListener } from './archive/moment.ts';
+export { rehearse } from './archive/rehearsal.ts';
+export { parseTime, readContents, timeText } from './archive/spans.ts';
+export type { TimeSpan } from './archive/timeline.ts';
 export {
   type BackupReport,
   backUp,
   HeldSource,
   restoreToFolder,
-} from './back-up.js';
-export { refuseUrl } from './backup-folder.js';
-export type { BackupPorts } from './copy.js';
-export { EntryReader } from './entry-reader.js';
-export { fillStore } from './fill-store.js';
-export { lossId, relationOf } from './lineage.js';
-export { lostRangeText } from './omissions.js';
-export { type OutageDeps, repeated } from './outages.js';
-export { type BackupOptions, type BackupProgress, type LostKeyRange, Pace } from './pace.js';
-export { withTotals } from './progress-totals.js';
-export { RestoreClaim } from './restore-claim.js';
+} from './back-up.ts';
+export { refuseUrl } from './backup-folder.ts';
+export type { BackupPorts } from './copy.ts';
+export { EntryReader } from './entry-reader.ts';
+export { fillStore } from './fill-store.ts';
+export { lossId, relationOf } from './lineage.ts';
+export { lostRangeText } from './omissions.ts';
+export { type OutageDeps, repeated } from './outages.ts';
+export { type BackupOptions, type BackupProgress, type LostKeyRange, Pace } from './pace.ts';
+export { withTotals } from './progress-totals.ts';
+export { RestoreClaim } from './restore-claim.ts';
 export {
   asBackupIfOne,
   type BeforeFinish,
@@ -58,4 +58,4 @@ export {
   sourceOfStore,
   withoutLost,
   withoutLostRanges,
-} from './restore-source.js';
+} from './restore-source.ts';

@@ -12,8 +12,8 @@
  *   {"stores":[{"id":"3c1f...","position":[17],"runs":["AAB..."]}],"loss":null,"isComplete":true}
  */
 import { createHash } from 'node:crypto';
-import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { eraOf, localKeysStart, logIndexesMax, Runs } from '../../storage/state/index.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.ts';
+import { eraOf, localKeysStart, logIndexesMax, Runs } from '../../storage/state/index.ts';
 
 export const lineageKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('lineage')]);
 

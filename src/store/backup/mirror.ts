@@ -4,29 +4,29 @@
  */
 
 import { createHash } from 'node:crypto';
-import { compareBytes, harmless, isBytes, type KeyRange } from '../../runtime/base/index.js';
-import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
+import { compareBytes, harmless, isBytes, type KeyRange } from '../../runtime/base/index.ts';
+import { chunksOfKey, lengthOf } from '../../storage/blob/index.ts';
 import {
   asInternal,
   BlobReference,
   type EntryDigest,
   isReserved,
-} from '../../storage/state/index.js';
-import type { DataStore } from '../contract/index.js';
-import { StreamSource } from '../writes/index.js';
-import { BatchWriter, type WriteBatch } from './batch-writer.js';
-import { type CheckListeners, checkEntries } from './checked-entries.js';
-import { type CopiedValues, identityOf } from './copied-values.js';
+} from '../../storage/state/index.ts';
+import type { DataStore } from '../contract/index.ts';
+import { StreamSource } from '../writes/index.ts';
+import { BatchWriter, type WriteBatch } from './batch-writer.ts';
+import { type CheckListeners, checkEntries } from './checked-entries.ts';
+import { type CopiedValues, identityOf } from './copied-values.ts';
 import {
   type BackupEntry,
   EntryReader,
   type PageSize,
   prefetching,
   wholeValues,
-} from './entry-reader.js';
-import type { MirrorProgress } from './pace.js';
-import { dataOf, dataRange, type RestoreSource, readsWhole, unlessLost } from './restore-source.js';
-import type { TableWriter } from './table-writer.js';
+} from './entry-reader.ts';
+import type { MirrorProgress } from './pace.ts';
+import { dataOf, dataRange, type RestoreSource, readsWhole, unlessLost } from './restore-source.ts';
+import type { TableWriter } from './table-writer.ts';
 
 export type MirrorCounts = { -readonly [Name in keyof MirrorProgress]: number };
 

@@ -8,22 +8,22 @@
  *
  * A backup of a backup inherits the record. A restored store has a loss in its lineage instead.
  */
-import type { TransactionOperation } from '../../protocols/transaction/index.js';
+import type { TransactionOperation } from '../../protocols/transaction/index.ts';
 import {
   beginningOf,
   compareKeys,
   intervalFrom,
   type KeyInterval,
   printableText,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type HexRange,
   intervalOfHex,
   isReserved,
   localKeysStart,
-} from '../../storage/state/index.js';
-import type { PublicStore } from '../contract/index.js';
+} from '../../storage/state/index.ts';
+import type { PublicStore } from '../contract/index.ts';
 
 const omissionsKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('omissions')]);
 

@@ -11,10 +11,10 @@
  *   has the files that the other was copied from       is refused
  */
 import { dirname, join } from 'node:path';
-import { codeOf, messageOf } from '../../runtime/base/index.js';
-import { validateOptions } from '../../runtime/config/index.js';
-import { type FileSystem, isSameFolder, unlessRefused } from '../../runtime/io/index.js';
-import { loadKernel } from '../../runtime/kernel/index.js';
+import { codeOf, messageOf } from '../../runtime/base/index.ts';
+import { validateOptions } from '../../runtime/config/index.ts';
+import { type FileSystem, isSameFolder, unlessRefused } from '../../runtime/io/index.ts';
+import { loadKernel } from '../../runtime/kernel/index.ts';
 import {
   acquireReadLock,
   areCopies,
@@ -22,10 +22,10 @@ import {
   inspectFolder,
   lockFileIn,
   nodeFoldersIn,
-} from '../core/index.js';
-import type { BackupPorts } from './copy.js';
-import { type Lineage, relationOf } from './lineage.js';
-import { sourceOfStore } from './restore-source.js';
+} from '../core/index.ts';
+import type { BackupPorts } from './copy.ts';
+import { type Lineage, relationOf } from './lineage.ts';
+import { sourceOfStore } from './restore-source.ts';
 
 export interface StoreInFolder {
   readonly folder: string;

@@ -5,7 +5,7 @@ import {
   keepProcessAlive,
   retrying,
   type Timing,
-} from '../../runtime/io/index.js';
+} from '../../runtime/io/index.ts';
 
 /** How long a copy retries without progress, and its pause between attempts, in milliseconds. */
 const outageMsMax = 60_000;

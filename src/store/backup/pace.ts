@@ -4,9 +4,9 @@ import {
   type BackgroundPass,
   BackgroundScheduler,
   RateLimit,
-} from '../../runtime/background/index.js';
-import { ThemisError, untilAborted } from '../../runtime/base/index.js';
-import { keepProcessAlive, type Timing } from '../../runtime/io/index.js';
+} from '../../runtime/background/index.ts';
+import { ThemisError, untilAborted } from '../../runtime/base/index.ts';
+import { keepProcessAlive, type Timing } from '../../runtime/io/index.ts';
 
 /** Counts the user's entries, not the records of sagas and leases. */
 export interface MirrorProgress {

@@ -1,7 +1,7 @@
 /** Adds the expected number of entries to the progress of a backup or a restore. */
-import { harmless } from '../../runtime/base/index.js';
-import type { StoreSpace } from '../contract/index.js';
-import type { BackupOptions, BackupProgress } from './pace.js';
+import { harmless } from '../../runtime/base/index.ts';
+import type { StoreSpace } from '../contract/index.ts';
+import type { BackupOptions, BackupProgress } from './pace.ts';
 
 /**
  * The first phase has the estimate of the source's `space`, once that arrives. A later phase has

@@ -12,9 +12,9 @@ import {
   type Attempt,
   defaultBudget,
   type TransactionOperation,
-} from '../../protocols/transaction/index.js';
-import { harmless, isThemisError, SerialQueue } from '../../runtime/base/index.js';
-import { pause, retrying, type TimerHandle, type Timing } from '../../runtime/io/index.js';
+} from '../../protocols/transaction/index.ts';
+import { harmless, isThemisError, SerialQueue } from '../../runtime/base/index.ts';
+import { pause, retrying, type TimerHandle, type Timing } from '../../runtime/io/index.ts';
 import {
   type DataStore,
   decodeRestore,
@@ -24,7 +24,7 @@ import {
   restoreKey,
   restoreRunning,
   type UnfinishedRestore,
-} from '../contract/index.js';
+} from '../contract/index.ts';
 
 const renewMs = 1_000;
 const takeOverMs = 6_000;

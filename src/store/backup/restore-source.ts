@@ -1,15 +1,15 @@
 /** The entries that a backup or a restore copies. */
 
-import { groupOf } from '../../protocols/metadata/index.js';
+import { groupOf } from '../../protocols/metadata/index.ts';
 import {
   eachInParallel,
   harmless,
   isThemisError,
   type KeyInterval,
   type KeyRange,
-} from '../../runtime/base/index.js';
-import { type BackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.js';
-import { chunksOfKey } from '../../storage/blob/index.js';
+} from '../../runtime/base/index.ts';
+import { type BackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.ts';
+import { chunksOfKey } from '../../storage/blob/index.ts';
 import {
   asInternal,
   BlobReference,
@@ -25,13 +25,13 @@ import {
   unlessDamaged,
   userRange,
   versionFloorKey,
-} from '../../storage/state/index.js';
-import type { DataStore, PublicStore, StoreFiles, StoreStatus } from '../contract/index.js';
-import { AroundLost } from '../scans/index.js';
-import { soleShard } from '../watch/index.js';
-import { checkEntries } from './checked-entries.js';
-import { CopiedValues, identityOf } from './copied-values.js';
-import { EntryReader, type PageListener } from './entry-reader.js';
+} from '../../storage/state/index.ts';
+import type { DataStore, PublicStore, StoreFiles, StoreStatus } from '../contract/index.ts';
+import { AroundLost } from '../scans/index.ts';
+import { soleShard } from '../watch/index.ts';
+import { checkEntries } from './checked-entries.ts';
+import { CopiedValues, identityOf } from './copied-values.ts';
+import { EntryReader, type PageListener } from './entry-reader.ts';
 import {
   joinedStores,
   type Lineage,
@@ -39,9 +39,9 @@ import {
   lineageKey,
   lineageOf,
   positionOf,
-} from './lineage.js';
-import { Omissions } from './omissions.js';
-import { type BackupOptions, type LostKeyRange, type MirrorProgress, Pace } from './pace.js';
+} from './lineage.ts';
+import { Omissions } from './omissions.ts';
+import { type BackupOptions, type LostKeyRange, type MirrorProgress, Pace } from './pace.ts';
 
 /** The entries of one point in time. They can be read several times. */
 export interface RestoreSource {

@@ -11,12 +11,12 @@
  *   the first entry with a TTL             the format in the meta record
  *   reserved keys                          they share tables with the meta record
  */
-import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { BlobReference, isReserved, LoadedRecords } from '../../storage/state/index.js';
-import type { DirectTables } from '../contract/index.js';
-import type { WriteBatch } from './batch-writer.js';
-import type { BackupEntry } from './entry-reader.js';
+import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { BlobReference, isReserved, LoadedRecords } from '../../storage/state/index.ts';
+import type { DirectTables } from '../contract/index.ts';
+import type { WriteBatch } from './batch-writer.ts';
+import type { BackupEntry } from './entry-reader.ts';
 
 export interface TableWriterDeps {
   readonly tables: DirectTables;

@@ -1,7 +1,7 @@
 /** The archive of a store, as its status, health and metrics show it. */
 
-import type { EventRecorder } from '../../runtime/events/index.js';
-import type { MetricsArena } from '../../runtime/telemetry/index.js';
+import type { EventRecorder } from '../../runtime/events/index.ts';
+import type { MetricsArena } from '../../runtime/telemetry/index.ts';
 
 /** Times are milliseconds since 1970, and null until they are known. */
 export interface ArchiveStatus {

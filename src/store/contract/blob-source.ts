@@ -1,7 +1,7 @@
 /** Values that lie on devices, as backups and operators use them. */
-import type { ByteRange, RepairJob, RepairRequest } from '../../storage/blob/index.js';
-import type { BlobReference } from '../../storage/state/index.js';
-import type { DeviceStatus } from './status.js';
+import type { ByteRange, RepairJob, RepairRequest } from '../../storage/blob/index.ts';
+import type { BlobReference } from '../../storage/state/index.ts';
+import type { DeviceStatus } from './status.ts';
 
 export interface BlobSource {
   /** False while the store certainly has no large values. */

@@ -1,5 +1,5 @@
 /** Writes that a shard's leader checks and commits: see "Commands" in docs/internals/COMMITS.md. */
-import type { CommandOutcome, Step } from '../writes/index.js';
+import type { CommandOutcome, Step } from '../writes/index.ts';
 
 export interface ShardCommand {
   readonly steps: readonly Step[];

@@ -3,11 +3,11 @@
  * client delays no other client.
  */
 
-import type { LeaseArbitration } from '../../protocols/leases/index.js';
-import type { AttemptCommit } from '../../protocols/transaction/index.js';
-import type { KeyRange, ThemisError } from '../../runtime/base/index.js';
-import type { SlicePace } from '../../runtime/io/index.js';
-import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { LeaseArbitration } from '../../protocols/leases/index.ts';
+import type { AttemptCommit } from '../../protocols/transaction/index.ts';
+import type { KeyRange, ThemisError } from '../../runtime/base/index.ts';
+import type { SlicePace } from '../../runtime/io/index.ts';
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.ts';
 
 /** The version of one shard in a cut. */
 export interface ShardCut {

@@ -1,6 +1,6 @@
 /** The waits of an erasure, for readers that close and for replicas that catch up. */
-import { limits } from '../../runtime/config/index.js';
-import { keepAlivePause, type Runtime } from '../../runtime/io/index.js';
+import { limits } from '../../runtime/config/index.ts';
+import { keepAlivePause, type Runtime } from '../../runtime/io/index.ts';
 
 /** The longest wait for each subject, in milliseconds. */
 const waitsMs = {

@@ -1,5 +1,5 @@
 /** The erasure of deleted and replaced values: its error, and its steps at the nodes of a cluster. */
-import { type ErasureCause, type ErasureHold, ThemisError } from '../../runtime/base/index.js';
+import { type ErasureCause, type ErasureHold, ThemisError } from '../../runtime/base/index.ts';
 
 /** A part of the store that may still have such values. */
 export interface Obstacle extends ErasureHold {

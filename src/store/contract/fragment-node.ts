@@ -2,8 +2,8 @@
  * Fragments of large values at one node of a cluster, in this process or behind a connection: the
  * cluster's counterpart of a device. Calls fail with a ThemisError when the node is unreachable.
  */
-import type { BlobExtent } from '../../storage/blob/index.js';
-import type { ExpectedFragment, FragmentMemory, FragmentName } from '../../storage/device/index.js';
+import type { BlobExtent } from '../../storage/blob/index.ts';
+import type { ExpectedFragment, FragmentMemory, FragmentName } from '../../storage/device/index.ts';
 
 /** A sealed fragment in memory, as it lies on its device. */
 export interface SealedBytes {

@@ -1,9 +1,9 @@
 /** The facts that a verdict is computed from, and the verdict. */
 
-import type { NodeRecord } from '../../protocols/metadata/index.js';
-import type { ShardHealthReport } from '../../storage/blob/index.js';
-import type { NodeAnswer } from './node-report.js';
-import type { AuditProgress, DeviceStatus, ReplicaStatus } from './status.js';
+import type { NodeRecord } from '../../protocols/metadata/index.ts';
+import type { ShardHealthReport } from '../../storage/blob/index.ts';
+import type { NodeAnswer } from './node-report.ts';
+import type { AuditProgress, DeviceStatus, ReplicaStatus } from './status.ts';
 
 export type HealthReport = SingleReport | ClusterReport;
 

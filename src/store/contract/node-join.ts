@@ -1,6 +1,6 @@
 /** A node's part in a query with a join: see router/reads/routed-joins.ts. */
-import { isBytes, must, probe } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { isBytes, must, probe } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   asInternal,
   type JoinedEntry,
@@ -9,22 +9,22 @@ import {
   type StoreCursor,
   type StoreEntry,
   stampedRecord,
-} from '../../storage/state/index.js';
-import type { ScanMemory } from '../scans/index.js';
+} from '../../storage/state/index.ts';
+import type { ScanMemory } from '../scans/index.ts';
 import {
   closeRange,
   openRanges,
   planReads,
   readShortRange,
   type ShardRead,
-} from './node-ranges.js';
+} from './node-ranges.ts';
 import type {
   JoinedRanges,
   JoinRangesRequest,
   RangeRequest,
   ShardService,
   StaleValue,
-} from './shard-service.js';
+} from './shard-service.ts';
 
 export interface JoiningNode {
   readonly serviceOf: (shard: number) => ShardService;

@@ -9,11 +9,11 @@
  * Invariant: all three steps run within one tick, so no shard commits between them.
  */
 
-import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
-import { compareKeys, harmless, type KeyRange, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
-import { BoundedMerge, type ScanMemory } from '../scans/index.js';
+import { likelyShare, MergedCursor } from '../../protocols/transaction/index.ts';
+import { compareKeys, harmless, type KeyRange, must } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { StoreCursor } from '../../storage/state/index.ts';
+import { BoundedMerge, type ScanMemory } from '../scans/index.ts';
 import type {
   InlineEntry,
   OpenedRange,
@@ -23,7 +23,7 @@ import type {
   RangeRequest,
   RangesRequest,
   ShardService,
-} from './shard-service.js';
+} from './shard-service.ts';
 
 export interface ShardRead {
   readonly service: ShardService;

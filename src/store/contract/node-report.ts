@@ -1,11 +1,11 @@
 /** A node's status report for clients. */
 
-import type { NodeRecord } from '../../protocols/metadata/index.js';
-import type { DiskTrouble } from '../../runtime/io/index.js';
-import type { ShardHealthReport } from '../../storage/blob/index.js';
-import type { OldestSnapshot } from '../scans/index.js';
-import type { ArchiveStatus } from './archive-status.js';
-import type { AuditProgress, ReplicaStatus } from './status.js';
+import type { NodeRecord } from '../../protocols/metadata/index.ts';
+import type { DiskTrouble } from '../../runtime/io/index.ts';
+import type { ShardHealthReport } from '../../storage/blob/index.ts';
+import type { OldestSnapshot } from '../scans/index.ts';
+import type { ArchiveStatus } from './archive-status.ts';
+import type { AuditProgress, ReplicaStatus } from './status.ts';
 
 export interface NodeReport {
   readonly kernel: string;

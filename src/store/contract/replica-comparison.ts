@@ -1,5 +1,5 @@
 /** The comparison of a shard's replicas: its result, and the requests between nodes. */
-import type { DigestQuery } from '../../storage/state/index.js';
+import type { DigestQuery } from '../../storage/state/index.ts';
 
 /** Consecutive keys that differ in the same way. Keys are in hexadecimal, and both are included. */
 export interface ReplicaDifference {

@@ -8,12 +8,12 @@ import {
   type Attempt,
   defaultBudget,
   type TransactionOperation,
-} from '../../protocols/transaction/index.js';
-import { must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
-import { asInternal, versionFloorKey } from '../../storage/state/index.js';
-import type { WriteOperation } from '../writes/index.js';
-import type { PublicStore } from './public-store.js';
-import { decodeRestore, restoreFenceKey, restoreKey, restoreRunning } from './restore-record.js';
+} from '../../protocols/transaction/index.ts';
+import { must, SerialQueue, ThemisError } from '../../runtime/base/index.ts';
+import { asInternal, versionFloorKey } from '../../storage/state/index.ts';
+import type { WriteOperation } from '../writes/index.ts';
+import type { PublicStore } from './public-store.ts';
+import { decodeRestore, restoreFenceKey, restoreKey, restoreRunning } from './restore-record.ts';
 
 export type FencedStore = Pick<PublicStore, 'get' | 'transactions' | 'router'>;
 

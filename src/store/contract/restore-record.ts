@@ -1,7 +1,7 @@
 /** The record of a running restore. It is in the store from the first write until the last. */
-import { ThemisError } from '../../runtime/base/index.js';
-import { localKeysStart } from '../../storage/state/index.js';
-import type { PublicStore } from './public-store.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { localKeysStart } from '../../storage/state/index.ts';
+import type { PublicStore } from './public-store.ts';
 
 export const restoreKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('restore')]);
 

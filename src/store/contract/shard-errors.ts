@@ -1,6 +1,6 @@
 /** Errors that nodes raise and routers act on. */
 
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.ts';
 
 /** Sends a router to another node. */
 export function notLeader(leader: number | null): ThemisError {

@@ -7,14 +7,14 @@
  * and with THEMIS_SLOT_MOVED where the shard has given slots away since it had this number.
  */
 
-import type { MemberName } from '../../protocols/consensus/index.js';
+import type { MemberName } from '../../protocols/consensus/index.ts';
 import type {
   ShardCommits,
   TrackedPoint,
   TransactionShard,
-} from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import type { SlicePace } from '../../runtime/io/index.js';
+} from '../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import type { SlicePace } from '../../runtime/io/index.ts';
 import type {
   EntryVisitor,
   JoinedEntry,
@@ -23,15 +23,15 @@ import type {
   StateQuery,
   StoreCursor,
   StoreEntry,
-} from '../../storage/state/index.js';
-import type { ChangeFeed, ChangePage } from '../watch/index.js';
-import type { WriteOperation } from '../writes/index.js';
-import type { CommandAnswer, CommandNumber, CommandSession, ShardCommand } from './commands.js';
-import type { NodeCoordinator } from './coordinator.js';
-import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.js';
-import type { ValueStat } from './status.js';
-import type { StoreSpace } from './store-space.js';
-import type { ValueService } from './value-service.js';
+} from '../../storage/state/index.ts';
+import type { ChangeFeed, ChangePage } from '../watch/index.ts';
+import type { WriteOperation } from '../writes/index.ts';
+import type { CommandAnswer, CommandNumber, CommandSession, ShardCommand } from './commands.ts';
+import type { NodeCoordinator } from './coordinator.ts';
+import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.ts';
+import type { ValueStat } from './status.ts';
+import type { StoreSpace } from './store-space.ts';
+import type { ValueService } from './value-service.ts';
 
 /** Which version a read sees. */
 export type ReadPoint =

@@ -1,7 +1,7 @@
 /** A store's status, for operators, the command line and tests. */
 
-import type { OldestSnapshot } from '../scans/index.js';
-import type { ArchiveStatus } from './archive-status.js';
+import type { OldestSnapshot } from '../scans/index.ts';
+import type { ArchiveStatus } from './archive-status.ts';
 
 /** The reason and the source of a rebuild of the state. */
 export interface StateRebuildReport {

@@ -1,6 +1,6 @@
 /** Large values at a node of a cluster, as routers write and read them. Any node will do. */
-import { ThemisError } from '../../runtime/base/index.js';
-import type { ByteRange, StripeRange } from '../../storage/blob/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import type { ByteRange, StripeRange } from '../../storage/blob/index.ts';
 
 /** The chunks of a value, or of a part of it. */
 export type ValueChunks = (AsyncIterable<Uint8Array> | Iterable<Uint8Array>) & {

@@ -1,14 +1,14 @@
 /** Validates the options of a database and makes their paths absolute. */
 import { relative, resolve } from 'node:path';
-import { inCallerContext, refuseSecretAsPath, ThemisError } from '../../runtime/base/index.js';
+import { inCallerContext, refuseSecretAsPath, ThemisError } from '../../runtime/base/index.ts';
 import {
   isUrl,
   optionMeantBy,
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,
-} from '../../runtime/config/index.js';
-import { canonicalPath, pinnedIn, withSlashes } from '../../runtime/io/index.js';
+} from '../../runtime/config/index.ts';
+import { canonicalPath, pinnedIn, withSlashes } from '../../runtime/io/index.ts';
 
 /** Drops options that resemble none. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {

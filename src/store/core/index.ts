@@ -19,39 +19,39 @@
  * acknowledged write; nothing is served that failed its checksum.
  */
 
-export { StateClient, type StateListener } from './apply/state-client.js';
-export type { Backend, OpenState } from './backend/backend.js';
+export { StateClient, type StateListener } from './apply/state-client.ts';
+export type { Backend, OpenState } from './backend/backend.ts';
 export {
   type ClusterBackends,
   createClusterBackends,
   keepLevelDbLoaded,
   warmNodeThreads,
-} from './backend/backend-node.js';
-export type { ComputeTarget } from './backend/compute-tasks.js';
-export { readingOnly } from './backend/read-only-backend.js';
-export { StateOpener } from './backend/state-opener.js';
-export { BlobCatalog } from './blobs/blob-catalog.js';
-export { inWords } from './blobs/store-redundancy.js';
-export { Committer } from './commit/committer.js';
-export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.js';
-export { eraseDevices, formerDevices, visitFragments } from './erasure/device-erasure.js';
-export { eraseExpired } from './erasure/expiry-erasure.js';
-export { eraseLog } from './erasure/log-erasure.js';
-export { eraseState, lostKeys } from './erasure/state-erasure.js';
-export { ArchiveNote, archiveNoteName, requireNotedArchive } from './folder/archive-note.js';
+} from './backend/backend-node.ts';
+export type { ComputeTarget } from './backend/compute-tasks.ts';
+export { readingOnly } from './backend/read-only-backend.ts';
+export { StateOpener } from './backend/state-opener.ts';
+export { BlobCatalog } from './blobs/blob-catalog.ts';
+export { inWords } from './blobs/store-redundancy.ts';
+export { Committer } from './commit/committer.ts';
+export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.ts';
+export { eraseDevices, formerDevices, visitFragments } from './erasure/device-erasure.ts';
+export { eraseExpired } from './erasure/expiry-erasure.ts';
+export { eraseLog } from './erasure/log-erasure.ts';
+export { eraseState, lostKeys } from './erasure/state-erasure.ts';
+export { ArchiveNote, archiveNoteName, requireNotedArchive } from './folder/archive-note.ts';
 export {
   identityIn,
   openFolder,
   prepareFolder,
   requireWritable,
-} from './folder/folder.js';
+} from './folder/folder.ts';
 export {
   checkFolderAt,
   decisionAt,
   givingUp,
   refuseCopyInProgress,
   rejoinAdvice,
-} from './folder/folder-doors.js';
+} from './folder/folder-doors.ts';
 export {
   auditFileName,
   clusterName,
@@ -67,7 +67,7 @@ export {
   nodeFileName,
   workFolderOf,
   workName,
-} from './folder/folder-kind.js';
+} from './folder/folder-kind.ts';
 export {
   acquireFolderLock,
   acquireReadLock,
@@ -76,50 +76,50 @@ export {
   type FolderLock,
   lockFileIn,
   useWhileLocked,
-} from './folder/folder-lock.js';
-export { migrateInMemory, migrateReplicas } from './folder/migrations.js';
-export { areCopies, lockForWriting, nodeFoldersIn } from './folder/shared-files.js';
-export { findState, stateDirectory } from './folder/state-copy.js';
-export { takeOverFolder } from './folder/take-over-folder.js';
-export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';
+} from './folder/folder-lock.ts';
+export { migrateInMemory, migrateReplicas } from './folder/migrations.ts';
+export { areCopies, lockForWriting, nodeFoldersIn } from './folder/shared-files.ts';
+export { findState, stateDirectory } from './folder/state-copy.ts';
+export { takeOverFolder } from './folder/take-over-folder.ts';
+export { firstGroup, firstMembership, firstRecord } from './log/first-group.ts';
 export {
   addEntries,
   type EntriesQuery,
   type JournalQuery,
   type StoredEntries,
-} from './log/journal-changes.js';
-export { reviveGroup } from './log/journal-recovery.js';
-export type { LogReport } from './log/log-service.js';
-export { WatchHistory } from './log/watch-history.js';
+} from './log/journal-changes.ts';
+export { reviveGroup } from './log/journal-recovery.ts';
+export type { LogReport } from './log/log-service.ts';
+export { WatchHistory } from './log/watch-history.ts';
 export {
   defineHealthGauges,
   defineMetrics,
   type EngineMetrics,
   type OperationKind,
   unjudgedNode,
-} from './metrics/metric-catalog.js';
+} from './metrics/metric-catalog.ts';
 export {
   arenaText,
   familiesText,
   register,
   scrapeOf,
   scrapeText,
-} from './metrics/metric-export.js';
-export { Metrics } from './metrics/metrics.js';
-export { adviseSharing, loadVolatileBackends, openStore, openStoreOn } from './plain/open-store.js';
-export { damageText } from './recovery/damage-verdict.js';
-export { logRepair, stateRepairs } from './recovery/start-repairs.js';
-export type { PreparedState } from './recovery/state-prepare.js';
-export { recordedClear } from './shard/clear-entries.js';
-export { type CommandHost, decideAtShard } from './shard/shard-commands.js';
+} from './metrics/metric-export.ts';
+export { Metrics } from './metrics/metrics.ts';
+export { adviseSharing, loadVolatileBackends, openStore, openStoreOn } from './plain/open-store.ts';
+export { damageText } from './recovery/damage-verdict.ts';
+export { logRepair, stateRepairs } from './recovery/start-repairs.ts';
+export type { PreparedState } from './recovery/state-prepare.ts';
+export { recordedClear } from './shard/clear-entries.ts';
+export { type CommandHost, decideAtShard } from './shard/shard-commands.ts';
 export {
   Store,
   type StoreBlobs,
   type StoreReplica,
   stateListenerOf,
   withinOneAnswer,
-} from './shard/store.js';
-export { findSnapshots, type SnapshotSurvey } from './state-files/snapshot-tasks.js';
+} from './shard/store.ts';
+export { findSnapshots, type SnapshotSurvey } from './state-files/snapshot-tasks.ts';
 export {
   copyPath,
   type FilePart,
@@ -127,11 +127,11 @@ export {
   partAt,
   streamBytes,
   type TableList,
-} from './state-files/table-copy.js';
-export { unchangingStore } from './unchanging-store.js';
-export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upkeep/checkpoint.js';
-export { DiskWatch } from './upkeep/disk-watch.js';
-export { IdleCleanup } from './upkeep/idle-cleanup.js';
-export { StateAudit } from './upkeep/state-audit.js';
-export { StateFlush } from './upkeep/state-flush.js';
-export { StoreRest } from './upkeep/store-rest.js';
+} from './state-files/table-copy.ts';
+export { unchangingStore } from './unchanging-store.ts';
+export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upkeep/checkpoint.ts';
+export { DiskWatch } from './upkeep/disk-watch.ts';
+export { IdleCleanup } from './upkeep/idle-cleanup.ts';
+export { StateAudit } from './upkeep/state-audit.ts';
+export { StateFlush } from './upkeep/state-flush.ts';
+export { StoreRest } from './upkeep/store-rest.ts';

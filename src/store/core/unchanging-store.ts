@@ -3,11 +3,11 @@
  * that a new member of PublicStore must be classified here.
  */
 
-import { type Attempt, withCommit } from '../../protocols/transaction/index.js';
-import { nodeTimers } from '../../runtime/io/index.js';
-import type { BlobSource, PublicStore } from '../contract/index.js';
-import { OrderedWrites } from '../writes/index.js';
-import { readOnlyError } from './backend/read-only-error.js';
+import { type Attempt, withCommit } from '../../protocols/transaction/index.ts';
+import { nodeTimers } from '../../runtime/io/index.ts';
+import type { BlobSource, PublicStore } from '../contract/index.ts';
+import { OrderedWrites } from '../writes/index.ts';
+import { readOnlyError } from './backend/read-only-error.ts';
 
 async function refuse(): Promise<never> {
   throw readOnlyError();

@@ -1,8 +1,8 @@
 /** The progress of catch-ups, moves, drains, splits and repairs, and the things that they wait for. */
-import { replicasWantedIn } from '../../protocols/metadata/index.js';
-import { countText, plural } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { ShardHealthReport } from '../../storage/blob/index.js';
+import { replicasWantedIn } from '../../protocols/metadata/index.ts';
+import { countText, plural } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { ShardHealthReport } from '../../storage/blob/index.ts';
 import type {
   Activity,
   ClusterReport,
@@ -11,8 +11,8 @@ import type {
   NodeHealth,
   ReplicaReport,
   ReportedNode,
-} from '../contract/index.js';
-import { groupName, groupsName, named } from './words.js';
+} from '../contract/index.ts';
+import { groupName, groupsName, named } from './words.ts';
 
 interface JudgedCluster {
   readonly cluster: ClusterReport;

@@ -2,9 +2,9 @@
  * Divides the disks among applications, without quotas. A sublevel that holds many times the room
  * that is left takes no further puts, so the largest is refused first, and small ones last.
  */
-import { replicasWantedIn } from '../../protocols/metadata/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { ApplicationHealth, ClusterReport } from '../contract/index.js';
+import { replicasWantedIn } from '../../protocols/metadata/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { ApplicationHealth, ClusterReport } from '../contract/index.ts';
 
 /** Whether a sublevel of `bytes` crowds a disk on which all keys take `totalBytes`. */
 export function crowds(bytes: number, totalBytes: number, leftBytes: number): boolean {

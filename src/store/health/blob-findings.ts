@@ -1,7 +1,7 @@
 /** The findings of `health` about large values and their devices. */
-import type { ShardHealthReport } from '../../storage/blob/index.js';
-import type { ClusterReport, DeviceStatus, GroupHealth, NodeHealth } from '../contract/index.js';
-import { named } from './words.js';
+import type { ShardHealthReport } from '../../storage/blob/index.ts';
+import type { ClusterReport, DeviceStatus, GroupHealth, NodeHealth } from '../contract/index.ts';
+import { named } from './words.ts';
 
 export const withoutParity =
   'Large values are stored without parity: each is unavailable without the node that has it.';

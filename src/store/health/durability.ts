@@ -1,6 +1,6 @@
 /** The objective of durability, read from the verdict. */
-import type { Durability } from '../../runtime/slo/index.js';
-import type { GroupHealth, Health } from '../contract/index.js';
+import type { Durability } from '../../runtime/slo/index.ts';
+import type { GroupHealth, Health } from '../contract/index.ts';
 
 interface Judged extends Pick<Health, 'shards' | 'replicasWanted' | 'damagedShards'> {
   readonly groups: readonly Pick<GroupHealth, 'group' | 'nodes' | 'slots' | 'replicas'>[];

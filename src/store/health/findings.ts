@@ -1,8 +1,8 @@
 /** The findings that nodes report. They are data, so that those of several nodes can be joined. */
 
-import { limits } from '../../runtime/config/index.js';
-import type { ReportedFinding } from '../contract/index.js';
-import { groupsName, named } from './words.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { ReportedFinding } from '../contract/index.ts';
+import { groupsName, named } from './words.ts';
 
 export function asFinding(text: string): ReportedFinding {
   return { kind: 'sentence', text };

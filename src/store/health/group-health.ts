@@ -1,13 +1,13 @@
 /** Judges each group of replicas: its leader, and the replicas that count for its quorum. */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 import type {
   ClusterReport,
   GroupHealth,
   NodeReport,
   ReplicaHealth,
   ReplicaReport,
-} from '../contract/index.js';
-import { majorityOf } from './without-node.js';
+} from '../contract/index.ts';
+import { majorityOf } from './without-node.ts';
 
 interface AnsweredReplica extends ReplicaReport {
   readonly node: number;

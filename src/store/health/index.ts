@@ -3,17 +3,17 @@
  * Invariants: no I/O and no clock; the verdict is a pure function of reports.
  */
 
-export { crowds } from './application-health.js';
-export { durabilityOf } from './durability.js';
+export { crowds } from './application-health.ts';
+export { durabilityOf } from './durability.ts';
 export {
   asFinding,
   caveatsOf,
   findingSentence,
   inMemoryOnly,
   stuckCommitsText,
-} from './findings.js';
-export { judge, verdictCodes } from './judge.js';
-export { notServingYet } from './node-health.js';
-export { withoutNode } from './without-node.js';
-export { capitalized, differenceText, groupName, named } from './words.js';
-export { WriteStall } from './write-stall.js';
+} from './findings.ts';
+export { judge, verdictCodes } from './judge.ts';
+export { notServingYet } from './node-health.ts';
+export { withoutNode } from './without-node.ts';
+export { capitalized, differenceText, groupName, named } from './words.ts';
+export { WriteStall } from './write-stall.ts';

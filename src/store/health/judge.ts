@@ -5,10 +5,10 @@
  *   degraded   all data is available, and there is a finding
  *   healthy    otherwise
  */
-import { replicasWantedIn } from '../../protocols/metadata/index.js';
-import { plural } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { sumOfReports } from '../../storage/blob/index.js';
+import { replicasWantedIn } from '../../protocols/metadata/index.ts';
+import { plural } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { sumOfReports } from '../../storage/blob/index.ts';
 import {
   type ClusterReport,
   type GroupHealth,
@@ -18,9 +18,9 @@ import {
   type ReportedFinding,
   type SingleReport,
   sumOfAudits,
-} from '../contract/index.js';
-import { clusterActivities, repairActivities } from './activities.js';
-import { applicationFindings, judgeApplications } from './application-health.js';
+} from '../contract/index.ts';
+import { clusterActivities, repairActivities } from './activities.ts';
+import { applicationFindings, judgeApplications } from './application-health.ts';
 import {
   awaitedForValues,
   blobFindings,
@@ -29,12 +29,12 @@ import {
   parityOf,
   unsurveyed,
   withoutParity,
-} from './blob-findings.js';
-import { caveatsOf, findingSentence, joinShared } from './findings.js';
-import { judgeGroups, usedGroups } from './group-health.js';
-import { diskSentences, judgeNodes, silenceOf } from './node-health.js';
-import { capitalized, groupsName, named } from './words.js';
-import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.js';
+} from './blob-findings.ts';
+import { caveatsOf, findingSentence, joinShared } from './findings.ts';
+import { judgeGroups, usedGroups } from './group-health.ts';
+import { diskSentences, judgeNodes, silenceOf } from './node-health.ts';
+import { capitalized, groupsName, named } from './words.ts';
+import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.ts';
 
 /** The values of the gauge themis_health_verdict. */
 export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;

@@ -1,10 +1,10 @@
 /** Judges each node: its condition, and whether it may stop now. */
 
-import { isPresent } from '../../protocols/metadata/index.js';
-import { plural } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { diskTroubleText } from '../../runtime/io/index.js';
-import type { ShardHealthReport } from '../../storage/blob/index.js';
+import { isPresent } from '../../protocols/metadata/index.ts';
+import { plural } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { diskTroubleText } from '../../runtime/io/index.ts';
+import type { ShardHealthReport } from '../../storage/blob/index.ts';
 import type {
   ArchiveStatus,
   ClusterReport,
@@ -12,16 +12,16 @@ import type {
   NodeHealth,
   ReplicaHealth,
   ReportedNode,
-} from '../contract/index.js';
-import { isUnsurveyed, parityOf, withoutParity } from './blob-findings.js';
-import { usedGroups } from './group-health.js';
+} from '../contract/index.ts';
+import { isUnsurveyed, parityOf, withoutParity } from './blob-findings.ts';
+import { usedGroups } from './group-health.ts';
 import {
   type QuorumLeft,
   type SurveyedValues,
   type ValueNeed,
   withoutNode,
-} from './without-node.js';
-import { capitalized, groupsName, named } from './words.js';
+} from './without-node.ts';
+import { capitalized, groupsName, named } from './words.ts';
 
 export function judgeNodes(
   cluster: ClusterReport,

@@ -1,6 +1,6 @@
 /** Parts of the sentences about a cluster. */
-import { printableText } from '../../runtime/base/index.js';
-import type { ReplicaDifference } from '../contract/index.js';
+import { printableText } from '../../runtime/base/index.ts';
+import type { ReplicaDifference } from '../contract/index.ts';
 
 const causeTexts = {
   data: 'other data than a quorum on',

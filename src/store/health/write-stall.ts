@@ -2,7 +2,7 @@
  * Detects that a log takes no writes by the result alone: work waits, and nothing commits. So the
  * verdict is also right for causes that no other check covers.
  */
-import { limits } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.ts';
 
 export class WriteStall {
   /** The first of the latest samples that all had waiting work and this commit index. */

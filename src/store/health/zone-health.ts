@@ -2,11 +2,11 @@
  * The zones that the cluster cannot lose, by the placement of voters and fragments. A node that is
  * away has a finding of its own, and makes no other zone critical.
  */
-import { unnamedZone } from '../../protocols/metadata/index.js';
-import { criticalZones, plural } from '../../runtime/base/index.js';
-import type { ClusterReport, CriticalZone, GroupHealth } from '../contract/index.js';
-import { majorityOf } from './without-node.js';
-import { groupsName } from './words.js';
+import { unnamedZone } from '../../protocols/metadata/index.ts';
+import { criticalZones, plural } from '../../runtime/base/index.ts';
+import type { ClusterReport, CriticalZone, GroupHealth } from '../contract/index.ts';
+import { majorityOf } from './without-node.ts';
+import { groupsName } from './words.ts';
 
 /** Empty in a cluster of one zone, which makes no claim to survive the loss of a zone. */
 export function judgeZones(cluster: ClusterReport, groups: readonly GroupHealth[]): CriticalZone[] {

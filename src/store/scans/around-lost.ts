@@ -16,13 +16,13 @@ import {
   type KeyRange,
   keyAbovePrefix,
   keyAfter,
-} from '../../runtime/base/index.js';
+} from '../../runtime/base/index.ts';
 import {
   lostRangesOf,
   reservedKeysStart,
   type StoreCursor,
   type StoreEntry,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 
 export interface AroundLostDeps {
   readonly range: KeyRange;

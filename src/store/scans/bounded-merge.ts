@@ -2,9 +2,9 @@
  * Merges the cursors of several shards, which buffers a page of each. When the node has no memory
  * for that, the scan drops its buffers after a read, and seeks every cursor back to its last key.
  */
-import { MergedCursor } from '../../protocols/transaction/index.js';
-import { compareBytes } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { MergedCursor } from '../../protocols/transaction/index.ts';
+import { compareBytes } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   bytesOfEntry,
   readBy,
@@ -12,8 +12,8 @@ import {
   type StoreEntry,
   skipByReading,
   skipOf,
-} from '../../storage/state/index.js';
-import type { ScanMemory } from './scan-memory.js';
+} from '../../storage/state/index.ts';
+import type { ScanMemory } from './scan-memory.ts';
 
 /** A remote cursor reads one page ahead. */
 const pagesPerShard = 2;

@@ -3,11 +3,11 @@
  * Invariants: both are bounded, and end with the cursor.
  */
 
-export { AroundLost } from './around-lost.js';
-export { BoundedMerge } from './bounded-merge.js';
-export { JoinTries } from './join-tries.js';
-export { PinnedCursor } from './pinned-cursor.js';
-export { PageQueue, ScanMemory } from './scan-memory.js';
+export { AroundLost } from './around-lost.ts';
+export { BoundedMerge } from './bounded-merge.ts';
+export { JoinTries } from './join-tries.ts';
+export { PinnedCursor } from './pinned-cursor.ts';
+export { PageQueue, ScanMemory } from './scan-memory.ts';
 export {
   createPins,
   type LeaseKind,
@@ -17,5 +17,5 @@ export {
   pinnedChunks,
   SnapshotPin,
   SnapshotPins,
-} from './snapshot-pins.js';
-export { HoldingCursor, ListCursor, WaitingCursor } from './store-cursor.js';
+} from './snapshot-pins.ts';
+export { HoldingCursor, ListCursor, WaitingCursor } from './store-cursor.ts';

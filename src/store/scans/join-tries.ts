@@ -2,14 +2,14 @@
  * A join that another process gives up has cost a round trip, and the next one would mostly fail
  * for the same reason: long records, or a busy range. So each join backs off.
  */
-import { SkippedTries } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { SkippedTries } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type EntryVisitor,
   type JoinedEntry,
   type StampedJoin,
   visitJoined,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 
 export class JoinTries {
   readonly #byJoin = new WeakMap<StampedJoin, SkippedTries>();

@@ -8,8 +8,8 @@ import {
   type StoreCursor,
   type StoreEntry,
   skipOf,
-} from '../../storage/state/index.js';
-import type { PinHolder, SnapshotPin, SnapshotPins } from './snapshot-pins.js';
+} from '../../storage/state/index.ts';
+import type { PinHolder, SnapshotPin, SnapshotPins } from './snapshot-pins.ts';
 
 const done = Promise.resolve();
 const emptyCursor: StoreCursor = {

@@ -7,8 +7,8 @@
  *   buffers   hold the entries of each shard that a merging scan has not returned yet. The scan
  *             then drops them after each page, and reads them again
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 
 /** Buffers stay for as long as their scans are open, so they must leave room for pages. */
 const buffersShare = 1 / 2;

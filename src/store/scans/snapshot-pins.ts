@@ -3,10 +3,10 @@
  * an iterator is open, so a pin expires at a maximum age: its version is released after the reads
  * in flight, and later reads fail.
  */
-import { assert, harmless, ShortLivedSet, ThemisError } from '../../runtime/base/index.js';
-import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
-import { ScanMemory } from './scan-memory.js';
+import { assert, harmless, ShortLivedSet, ThemisError } from '../../runtime/base/index.ts';
+import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.ts';
+import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.ts';
+import { ScanMemory } from './scan-memory.ts';
 
 /** Values of the label `kind`. A backup's pin does not expire. */
 export const pinKinds = ['snapshot', 'iterator', 'stream', 'transaction', 'backup'] as const;

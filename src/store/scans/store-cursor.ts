@@ -1,13 +1,13 @@
 /** Cursors that hold a version, that open later, or that read a list. */
 
-import { isInRange, nameOf } from '../../protocols/transaction/index.js';
+import { isInRange, nameOf } from '../../protocols/transaction/index.ts';
 import {
   compareBytes,
   harmless,
   isBytes,
   type KeyRange,
   lowerBound,
-} from '../../runtime/base/index.js';
+} from '../../runtime/base/index.ts';
 import {
   type EntryForm,
   type FormedEntry,
@@ -16,7 +16,7 @@ import {
   type StoreCursor,
   type StoreEntry,
   skipOf,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 
 /** A cursor whose version is held until it is closed. */
 export class HoldingCursor implements StoreCursor {

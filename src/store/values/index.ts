@@ -3,11 +3,11 @@
  * Invariants: a large value is durable on its devices before its manifest is proposed.
  */
 
-export { noDevices } from './no-devices.js';
+export { noDevices } from './no-devices.ts';
 export {
   type BlobSink,
   orInline,
   type ValueStream,
   ValueWriter,
   type WrittenValue,
-} from './value-writer.js';
+} from './value-writer.ts';

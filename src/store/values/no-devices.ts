@@ -1,6 +1,6 @@
 /** Stands for devices where a store has none of its own. */
-import { ThemisError } from '../../runtime/base/index.js';
-import type { BlobSource } from '../contract/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import type { BlobSource } from '../contract/index.ts';
 
 async function refuseWork(): Promise<never> {
   const message =

@@ -6,7 +6,7 @@
  * name are deleted at once.
  */
 
-import type { WriteCheck } from '../../protocols/transaction/index.js';
+import type { WriteCheck } from '../../protocols/transaction/index.ts';
 import {
   Deferred,
   type ErrorCode,
@@ -14,15 +14,15 @@ import {
   harmless,
   isThemisError,
   must,
-} from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
+} from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
 import {
   type BlobDraft,
   type BlobWriteStream,
   namingWrittenKey,
-} from '../../storage/blob/index.js';
-import { isClearRecord, isVersionFloor } from '../../storage/state/index.js';
-import { type FencedStore, RestoreFences } from '../contract/index.js';
+} from '../../storage/blob/index.ts';
+import { isClearRecord, isVersionFloor } from '../../storage/state/index.ts';
+import { type FencedStore, RestoreFences } from '../contract/index.ts';
 import {
   checkKey,
   checkOperationCount,
@@ -37,7 +37,7 @@ import {
   throttledBytes,
   type WriteHooks,
   type WriteOperation,
-} from '../writes/index.js';
+} from '../writes/index.ts';
 
 /** Staged fragments, or the bytes of a value that has to go to the log after all. */
 export type WrittenValue = BlobDraft | { readonly inline: Uint8Array };

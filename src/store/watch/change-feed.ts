@@ -1,8 +1,8 @@
 /** The log of one shard, as watches read it. */
 
-import type { KeySpan } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import type { ChangePage } from './change-page.js';
+import type { KeySpan } from '../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import type { ChangePage } from './change-page.ts';
 
 /** Where a read continues: after a version, at the position that the previous page returned. */
 export interface FeedPosition {

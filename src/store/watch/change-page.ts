@@ -3,8 +3,8 @@
  * buffer, because it may cross threads, where an object for each command would be costly.
  */
 
-import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { assert, type KeyRange, lowerBound, ThemisError } from '../../runtime/base/index.js';
+import { isInRange, nameOf } from '../../protocols/transaction/index.ts';
+import { assert, type KeyRange, lowerBound, ThemisError } from '../../runtime/base/index.ts';
 import {
   commandHeaderBytes,
   commandOperations,
@@ -25,7 +25,7 @@ import {
   wholeCommandBytes,
   writeCommandHeader,
   writeExpiringOperation,
-} from '../../storage/state/index.js';
+} from '../../storage/state/index.ts';
 
 export interface ChangePage {
   readonly memory: Uint8Array;

@@ -16,15 +16,15 @@
  * returned.
  */
 
-import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/index.js';
-import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { assert, type KeyRange, must, ThemisError, Waiters } from '../../runtime/base/index.js';
-import { throughOutages } from '../../runtime/io/index.js';
-import type { Runs } from '../../storage/state/index.js';
-import type { RawChange } from './shared-changes.js';
-import type { SharedReader } from './shared-reader.js';
-import { type ShardCommit, Subscription } from './subscription.js';
-import type { WatchMemory } from './watch-memory.js';
+import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/index.ts';
+import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transaction/index.ts';
+import { assert, type KeyRange, must, ThemisError, Waiters } from '../../runtime/base/index.ts';
+import { throughOutages } from '../../runtime/io/index.ts';
+import type { Runs } from '../../storage/state/index.ts';
+import type { RawChange } from './shared-changes.ts';
+import type { SharedReader } from './shared-reader.ts';
+import { type ShardCommit, Subscription } from './subscription.ts';
+import type { WatchMemory } from './watch-memory.ts';
 import {
   type GivenPosition,
   hashesText,
@@ -36,8 +36,8 @@ import {
   soleShard,
   type Versions,
   versionAmbiguous,
-} from './watch-position.js';
-import type { WatchedLogs } from './watched-logs.js';
+} from './watch-position.ts';
+import type { WatchedLogs } from './watched-logs.ts';
 
 export interface RawCommit {
   /** As `getEntry` shows it. */

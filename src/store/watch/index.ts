@@ -9,7 +9,7 @@ export type {
   FeedPosition,
   FollowedPage,
   SpanEdit,
-} from './change-feed.js';
+} from './change-feed.ts';
 export {
   type ChangePage,
   ChangePageBuilder,
@@ -24,21 +24,21 @@ export {
   pageWithin,
   putsLarge,
   unpackPage,
-} from './change-page.js';
-export type { CommitStream, RawCommit } from './change-stream.js';
-export type { RawChange } from './shared-changes.js';
-export { SpanIndex } from './span-index.js';
+} from './change-page.ts';
+export type { CommitStream, RawCommit } from './change-stream.ts';
+export type { RawChange } from './shared-changes.ts';
+export { SpanIndex } from './span-index.ts';
 export {
   positionInvalid,
   readPosition,
   soleShard,
   type Versions,
-} from './watch-position.js';
+} from './watch-position.ts';
 export {
   logsOfOne,
   type StartVersions,
   type WatchedLogs,
   type WatchStart,
-} from './watched-logs.js';
-export type { HistoryKeeper } from './watched-values.js';
-export { type StoreWatches, Watches, type WatchSince } from './watches.js';
+} from './watched-logs.ts';
+export type { HistoryKeeper } from './watched-values.ts';
+export { type StoreWatches, Watches, type WatchSince } from './watches.ts';

@@ -2,9 +2,9 @@
  * Copies changes out of their pages, since a view would keep its whole page in memory. Watches that
  * lag read the same commits one after another, so a long value is copied once while any holds it.
  */
-import { compareBytes, KiB, unpooled } from '../../runtime/base/index.js';
-import { BlobReference } from '../../storage/state/index.js';
-import type { LoggedChange } from './change-page.js';
+import { compareBytes, KiB, unpooled } from '../../runtime/base/index.ts';
+import { BlobReference } from '../../storage/state/index.ts';
+import type { LoggedChange } from './change-page.ts';
 
 /** Watches of the same key share the bytes. */
 export type RawChange =

@@ -9,18 +9,18 @@
  * waits again.
  */
 
-import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.js';
-import { assert, ThemisError } from '../../runtime/base/index.js';
-import { type TimerHandle, throughOutages } from '../../runtime/io/index.js';
-import type { Runs } from '../../storage/state/index.js';
-import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
-import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
-import { type SharedChange, SharedChanges } from './shared-changes.js';
-import { SpanIndex } from './span-index.js';
-import type { Subscription } from './subscription.js';
-import type { WatchMemory } from './watch-memory.js';
-import { notInPast } from './watch-position.js';
-import type { WatchedLogs } from './watched-logs.js';
+import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.ts';
+import { assert, ThemisError } from '../../runtime/base/index.ts';
+import { type TimerHandle, throughOutages } from '../../runtime/io/index.ts';
+import type { Runs } from '../../storage/state/index.ts';
+import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.ts';
+import { type ChangePage, commitsOf, type LoggedChange } from './change-page.ts';
+import { type SharedChange, SharedChanges } from './shared-changes.ts';
+import { SpanIndex } from './span-index.ts';
+import type { Subscription } from './subscription.ts';
+import type { WatchMemory } from './watch-memory.ts';
+import { notInPast } from './watch-position.ts';
+import type { WatchedLogs } from './watched-logs.ts';
 
 type PageCommits = readonly { version: number; changes: readonly LoggedChange[] }[];
 

@@ -2,7 +2,7 @@
  * Finds the spans that contain a key, in logarithmic time: a treap ordered by the low end, whose
  * nodes also store the highest end of their subtree.
  */
-import type { KeySpan } from '../../protocols/transaction/index.js';
+import type { KeySpan } from '../../protocols/transaction/index.ts';
 
 /** Sorts after every name, since names are latin1. */
 const unbounded = '\u0100';

@@ -1,12 +1,12 @@
 /** One watch at one shard: how far its range was read, and the commits that it has yet to take. */
 
-import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.js';
-import { assert, type KeyRange } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Runs } from '../../storage/state/index.js';
-import type { FeedPosition } from './change-feed.js';
-import type { SharedChange } from './shared-changes.js';
-import { bytesAlone, type WatchMemory } from './watch-memory.js';
+import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.ts';
+import { assert, type KeyRange } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Runs } from '../../storage/state/index.ts';
+import type { FeedPosition } from './change-feed.ts';
+import type { SharedChange } from './shared-changes.ts';
+import { bytesAlone, type WatchMemory } from './watch-memory.ts';
 
 export interface ShardCommit {
   readonly version: number;

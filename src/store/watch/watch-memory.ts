@@ -3,9 +3,9 @@
  * a watch that stops reading delays no other. Instead the longest buffers lose their newest
  * commits, and their watches read those from the log again.
  */
-import { assert } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { RawChange, SharedChange } from './shared-changes.js';
+import { assert } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { RawChange, SharedChange } from './shared-changes.ts';
 
 /** Memory of a change beside its key and value. */
 const changeBytes = 256;

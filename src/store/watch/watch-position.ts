@@ -13,8 +13,8 @@
  *   900000000 + n  the hash of a key whose next change is skipped: the starting snapshot had it
  */
 import { createHash } from 'node:crypto';
-import { ThemisError } from '../../runtime/base/index.js';
-import type { Runs } from '../../storage/state/index.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import type { Runs } from '../../storage/state/index.ts';
 
 /** By the number of the shard. */
 export type Versions = ReadonlyMap<number, number>;

@@ -1,10 +1,10 @@
 /** The logs of a store as its watches see them. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import type { Runtime } from '../../runtime/io/index.js';
-import type { StoreEntry } from '../../storage/state/index.js';
-import type { ChangeFeed } from './change-feed.js';
-import { soleShard, type Versions } from './watch-position.js';
+import type { KeyRange } from '../../runtime/base/index.ts';
+import type { Runtime } from '../../runtime/io/index.ts';
+import type { StoreEntry } from '../../storage/state/index.ts';
+import type { ChangeFeed } from './change-feed.ts';
+import { soleShard, type Versions } from './watch-position.ts';
 
 /** A shard's number changes when it is split; calls accept any number that it has had. */
 export interface WatchedLogs extends Pick<Runtime, 'timers' | 'keepAlive'> {

@@ -2,12 +2,12 @@
  * Adds the large values to the commits of a watch. The log has only their manifests, and a manifest
  * identifies the bytes of one put, whatever its key has got since.
  */
-import { isThemisError, SerialQueue, ThemisError } from '../../runtime/base/index.js';
-import { type Timers, throughOutages } from '../../runtime/io/index.js';
-import { lengthOf } from '../../storage/blob/index.js';
-import type { BlobReference } from '../../storage/state/index.js';
-import type { CommitStream, RawCommit } from './change-stream.js';
-import type { RawChange } from './shared-changes.js';
+import { isThemisError, SerialQueue, ThemisError } from '../../runtime/base/index.ts';
+import { type Timers, throughOutages } from '../../runtime/io/index.ts';
+import { lengthOf } from '../../storage/blob/index.ts';
+import type { BlobReference } from '../../storage/state/index.ts';
+import type { CommitStream, RawCommit } from './change-stream.ts';
+import type { RawChange } from './shared-changes.ts';
 
 /** A log that keeps its history only for readers. */
 export interface HistoryKeeper {

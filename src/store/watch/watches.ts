@@ -1,31 +1,31 @@
 /** The watches of one store, before decoding. They share one reader of each shard's log. */
-import { generationOf, groupOf } from '../../protocols/metadata/index.js';
-import { harmless, type KeyRange } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { Runs, runsKey } from '../../storage/state/index.js';
+import { generationOf, groupOf } from '../../protocols/metadata/index.ts';
+import { harmless, type KeyRange } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { Runs, runsKey } from '../../storage/state/index.ts';
 import {
   ChangeStream,
   type ChangeStreamOptions,
   type CommitStream,
   type StreamStart,
-} from './change-stream.js';
-import { SharedReader } from './shared-reader.js';
-import { WatchMemory } from './watch-memory.js';
+} from './change-stream.ts';
+import { SharedReader } from './shared-reader.ts';
+import { WatchMemory } from './watch-memory.ts';
 import {
   type GivenPosition,
   positionInvalid,
   readPosition,
   soleShard,
   type Versions,
-} from './watch-position.js';
-import type { WatchedLogs } from './watched-logs.js';
+} from './watch-position.ts';
+import type { WatchedLogs } from './watched-logs.ts';
 import {
   deliveredBytes,
   FilledStream,
   type HistoryKeeper,
   type WatchedStore,
   WatchedValues,
-} from './watched-values.js';
+} from './watched-values.ts';
 
 /** Without a position or a snapshot, a watch begins at its call. */
 export interface WatchSince {

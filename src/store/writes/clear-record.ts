@@ -10,10 +10,10 @@
  */
 
 import { createHash } from 'node:crypto';
-import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { bodyOf, bodyReader, bytes, orNull } from '../../runtime/codec/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { clearKeys } from '../../storage/state/index.js';
+import { type KeyRange, ThemisError } from '../../runtime/base/index.ts';
+import { bodyOf, bodyReader, bytes, orNull } from '../../runtime/codec/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { clearKeys } from '../../storage/state/index.ts';
 
 /** The keys of `range` that were not written after version `upTo`. */
 export interface ClearScope {

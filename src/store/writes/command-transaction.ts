@@ -5,10 +5,10 @@ import {
   nameOf,
   type TransactionOperation,
   type Transactions,
-} from '../../protocols/transaction/index.js';
-import { bufferOf, isThemisError, must } from '../../runtime/base/index.js';
-import type { CommandPlan, PlanGet, StoreCommand } from './commands.js';
-import { runOwnTransaction } from './own-transaction.js';
+} from '../../protocols/transaction/index.ts';
+import { bufferOf, isThemisError, must } from '../../runtime/base/index.ts';
+import type { CommandPlan, PlanGet, StoreCommand } from './commands.ts';
+import { runOwnTransaction } from './own-transaction.ts';
 import {
   absentKey,
   type CommandOutcome,
@@ -19,7 +19,7 @@ import {
   type StepReader,
   type StoredKey,
   someVersion,
-} from './steps.js';
+} from './steps.ts';
 
 export interface DecidedCommands {
   readonly outcomes: readonly CommandOutcome[];

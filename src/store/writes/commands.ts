@@ -11,10 +11,10 @@
  *
  * Invariants: a command is written once at most. Its outcome refers to the steps of its last plan.
  */
-import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.js';
-import { bufferOf, must } from '../../runtime/base/index.js';
-import type { OrderedWrites } from './ordered-writes.js';
-import { type CommandOutcome, type Step, writesOf } from './steps.js';
+import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.ts';
+import { bufferOf, must } from '../../runtime/base/index.ts';
+import type { OrderedWrites } from './ordered-writes.ts';
+import { type CommandOutcome, type Step, writesOf } from './steps.ts';
 
 /** Called before the irrevocable step of a write. Throws THEMIS_ABORTED. */
 export interface BeforeSend {

@@ -6,10 +6,10 @@
  * Invariants: commits start in call order, before they have locks; a commit of any size starts
  * when no other counts as running.
  */
-import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Timers } from '../../runtime/io/index.js';
-import type { WriteThrottle } from './write-throttle.js';
+import { ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Timers } from '../../runtime/io/index.ts';
+import type { WriteThrottle } from './write-throttle.ts';
 
 /** The limits that an archive sets for the writes at one node. */
 export interface WriteLimits {

@@ -2,7 +2,7 @@
  * The arithmetic of `increment`, for commands and for `tx.increment`.
  * A counter is stored as decimal digits, as `String` and JSON write an integer.
  */
-import { utf8Bytes } from '../../runtime/base/index.js';
+import { utf8Bytes } from '../../runtime/base/index.ts';
 
 export interface Increment {
   readonly key: Uint8Array;

@@ -9,14 +9,14 @@ export {
   clearRecordKey,
   decodeClearRecord,
   putClearRecord,
-} from './clear-record.js';
+} from './clear-record.ts';
 export {
   asNoCounter,
   type DecidedCommands,
   decideCommands,
   transactCommand,
   transactCommands,
-} from './command-transaction.js';
+} from './command-transaction.ts';
 export {
   type BeforeSend,
   type CommandPlan,
@@ -26,14 +26,14 @@ export {
   type PlanGet,
   type SendSteps,
   type StoreCommand,
-} from './commands.js';
-export { CommitWindow, type WriteLimits } from './commit-window.js';
+} from './commands.ts';
+export { CommitWindow, type WriteLimits } from './commit-window.ts';
 export {
   type Increment,
   type IncrementRefusal,
   planIncrement,
-} from './increment.js';
-export { isKeyList, type Latch } from './latches.js';
+} from './increment.ts';
+export { isKeyList, type Latch } from './latches.ts';
 export {
   type JoinWrite,
   type LatchedWrite,
@@ -41,8 +41,8 @@ export {
   type OrderedWritesDeps,
   type WriteHooks,
   type WriteOrder,
-} from './ordered-writes.js';
-export { runOwnTransaction } from './own-transaction.js';
+} from './ordered-writes.ts';
+export { runOwnTransaction } from './own-transaction.ts';
 export {
   type AddStep,
   absentKey,
@@ -63,9 +63,9 @@ export {
   sumsLost,
   type WrittenCommand,
   writesOf,
-} from './steps.js';
-export { type SourceOptions, type StreamExpiry, StreamSource } from './stream-source.js';
-export { checkTtl, expiryOf, isTime, type Lifetime, stoppedClock } from './time-to-live.js';
+} from './steps.ts';
+export { type SourceOptions, type StreamExpiry, StreamSource } from './stream-source.ts';
+export { checkTtl, expiryOf, isTime, type Lifetime, stoppedClock } from './time-to-live.ts';
 export {
   checkedBytes,
   checkKey,
@@ -82,5 +82,5 @@ export {
   tooLarge,
   type WriteOperation,
   type WriteSize,
-} from './write-operation.js';
-export { throttledBytes, WriteThrottle } from './write-throttle.js';
+} from './write-operation.ts';
+export { throttledBytes, WriteThrottle } from './write-throttle.ts';

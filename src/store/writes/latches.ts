@@ -10,7 +10,7 @@
  *   that waits for the newest write of a key has waited for all earlier ones.
  */
 
-import { isInRange, keyOf, nameOf } from '../../protocols/transaction/index.js';
+import { isInRange, keyOf, nameOf } from '../../protocols/transaction/index.ts';
 import {
   assert,
   compareBytes,
@@ -19,9 +19,9 @@ import {
   ShortLivedMap,
   ShortLivedSet,
   type ThemisError,
-} from '../../runtime/base/index.js';
-import type { TimerHandle } from '../../runtime/io/index.js';
-import { hashBytes } from '../../storage/state/index.js';
+} from '../../runtime/base/index.ts';
+import type { TimerHandle } from '../../runtime/io/index.ts';
+import { hashBytes } from '../../storage/state/index.ts';
 
 /**
  *   read         a read in a cluster, until it has its version

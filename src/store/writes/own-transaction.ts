@@ -4,8 +4,8 @@ import {
   defaultBudget,
   type Transactions,
   type TransactionWork,
-} from '../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+} from '../../protocols/transaction/index.ts';
+import { isThemisError, ThemisError } from '../../runtime/base/index.ts';
 
 /** No callback can delay the reads, so a timeout while reading becomes THEMIS_UNAVAILABLE. */
 export async function runOwnTransaction<T>(

@@ -5,11 +5,11 @@
  * Invariant: every step reads its key as it was before the command, except that an addition reads
  * the earlier additions. No caller puts or deletes a key to which it adds.
  */
-import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.js';
-import { compareBytes, compareKeys, ThemisError } from '../../runtime/base/index.js';
-import { type KindNumber, kinds } from '../../runtime/slo/index.js';
-import { isReserved } from '../../storage/state/index.js';
-import { counterValue, type Increment, type PlannedIncrement, planIncrement } from './increment.js';
+import { nameOf, type TransactionOperation } from '../../protocols/transaction/index.ts';
+import { compareBytes, compareKeys, ThemisError } from '../../runtime/base/index.ts';
+import { type KindNumber, kinds } from '../../runtime/slo/index.ts';
+import { isReserved } from '../../storage/state/index.ts';
+import { counterValue, type Increment, type PlannedIncrement, planIncrement } from './increment.ts';
 
 export interface AddStep extends Increment {
   readonly type: 'add';

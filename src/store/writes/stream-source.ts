@@ -5,8 +5,8 @@
  */
 
 import { Readable } from 'node:stream';
-import { invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
-import { abortedStream } from '../../storage/blob/index.js';
+import { invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.ts';
+import { abortedStream } from '../../storage/blob/index.ts';
 
 type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
 type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;

@@ -5,8 +5,8 @@
  * `putStream` resolves.
  */
 
-import { keyOf, nameOf } from '../../protocols/transaction/index.js';
-import { assert, Waiters } from '../../runtime/base/index.js';
+import { keyOf, nameOf } from '../../protocols/transaction/index.ts';
+import { assert, Waiters } from '../../runtime/base/index.ts';
 
 /** Invariant: once replaced, a value stays replaced. */
 export class StreamedValue {

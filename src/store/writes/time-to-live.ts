@@ -3,10 +3,10 @@
  * time, so every replica deletes the same values.
  */
 import { inspect } from 'node:util';
-import { invalid } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import type { Clock } from '../../runtime/io/index.js';
-import { expiresMsMax } from '../../storage/state/index.js';
+import { invalid } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import type { Clock } from '../../runtime/io/index.ts';
+import { expiresMsMax } from '../../storage/state/index.ts';
 
 export interface Lifetime {
   /**

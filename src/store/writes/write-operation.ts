@@ -4,10 +4,10 @@ import {
   type CommandOperation,
   commandOperationBytes,
   type TransactionOperation,
-} from '../../protocols/transaction/index.js';
-import { isThemisError, smallBytes, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { commandHeaderBytes, staysWithShard } from '../../storage/state/index.js';
+} from '../../protocols/transaction/index.ts';
+import { isThemisError, smallBytes, ThemisError } from '../../runtime/base/index.ts';
+import { limits } from '../../runtime/config/index.ts';
+import { commandHeaderBytes, staysWithShard } from '../../storage/state/index.ts';
 
 export type WriteOperation = CommandOperation;
 

@@ -9,11 +9,11 @@
  * Invariants: each queue is first in, first out; the timer runs exactly while a write waits;
  * records of Themis never wait. Callers bound the number of waiting writes.
  */
-import { limits } from '../../runtime/config/index.js';
-import type { Runtime } from '../../runtime/io/index.js';
-import { lengthOf } from '../../storage/blob/index.js';
-import { isUserWrite } from '../../storage/state/index.js';
-import type { WriteOperation } from './write-operation.js';
+import { limits } from '../../runtime/config/index.ts';
+import type { Runtime } from '../../runtime/io/index.ts';
+import { lengthOf } from '../../storage/blob/index.ts';
+import { isUserWrite } from '../../storage/state/index.ts';
+import type { WriteOperation } from './write-operation.ts';
 
 interface TokenBucket {
   /** In bytes; negative for a debt. */

@@ -5,12 +5,12 @@ import {
   type KeySighting,
   type KeysRead,
   writtenKeys,
-} from '../checker/index.js';
-import { type ChaosCheck, checkOf } from './report/run-report.js';
-import { shortened, timedRead } from './workloads/key-recorder.js';
-import type { WorkloadKeys } from './workloads/reads.js';
-import { sagaPrefix } from './workloads/sagas.js';
-import type { WorkloadEnding } from './workloads/workload.js';
+} from '../checker/index.ts';
+import { type ChaosCheck, checkOf } from './report/run-report.ts';
+import { shortened, timedRead } from './workloads/key-recorder.ts';
+import type { WorkloadKeys } from './workloads/reads.ts';
+import { sagaPrefix } from './workloads/sagas.ts';
+import type { WorkloadEnding } from './workloads/workload.ts';
 
 const keysAtOnce = 128;
 

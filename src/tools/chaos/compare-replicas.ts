@@ -1,8 +1,8 @@
 /** The check `replicas`: `themis shard compare` must find all replicas of every shard equal. */
-import { messageOf, type Probe } from '../../runtime/base/index.js';
-import type { ReplicaDifference, ShardComparison } from '../../store/contract/index.js';
-import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.js';
-import type { Site } from './rig/site.js';
+import { messageOf, type Probe } from '../../runtime/base/index.ts';
+import type { ReplicaDifference, ShardComparison } from '../../store/contract/index.ts';
+import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.ts';
+import type { Site } from './rig/site.ts';
 
 type PrintedDifference = Omit<ReplicaDifference, 'first' | 'last'> & {
   readonly first: { readonly text: string };

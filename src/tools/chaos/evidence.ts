@@ -1,9 +1,9 @@
 /** Counts the evidence of a run's checks, and prolongs the run while some of it is missing. */
-import { machineMs } from '../../runtime/io/index.js';
-import { type Evidence, isLacking } from './report/run-report.js';
-import type { Clients } from './rig/clients.js';
-import { allWorkloads } from './workloads/all-workloads.js';
-import type { WorkloadName } from './workloads/workload-names.js';
+import { machineMs } from '../../runtime/io/index.ts';
+import { type Evidence, isLacking } from './report/run-report.ts';
+import type { Clients } from './rig/clients.ts';
+import { allWorkloads } from './workloads/all-workloads.ts';
+import type { WorkloadName } from './workloads/workload-names.ts';
 
 type ClientRecords = Pick<Clients, 'records'>;
 

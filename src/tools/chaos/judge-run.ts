@@ -1,8 +1,8 @@
 /** The end of a run: every checker judges its history, and the records become a report. */
-import { errorCodes, isThemisError, messageOf, untilAborted } from '../../runtime/base/index.js';
-import { compareKeysWithHistory } from './compare-keys.js';
-import { evidenceOf } from './evidence.js';
-import type { ChaosResult } from './report/page.js';
+import { errorCodes, isThemisError, messageOf, untilAborted } from '../../runtime/base/index.ts';
+import { compareKeysWithHistory } from './compare-keys.ts';
+import { evidenceOf } from './evidence.ts';
+import type { ChaosResult } from './report/page.ts';
 import {
   type ChaosCheck,
   type ChaosReport,
@@ -10,21 +10,21 @@ import {
   figuresOf,
   inconclusive,
   worstOf,
-} from './report/run-report.js';
-import { timelineOf } from './report/timeline.js';
-import type { Clients } from './rig/clients.js';
-import type { HostEvent } from './rig/own-cluster.js';
-import type { Site } from './rig/site.js';
-import type { ChaosSettings } from './run-settings.js';
-import type { FaultSpan } from './scenarios/stage.js';
-import { allWorkloads } from './workloads/all-workloads.js';
+} from './report/run-report.ts';
+import { timelineOf } from './report/timeline.ts';
+import type { Clients } from './rig/clients.ts';
+import type { HostEvent } from './rig/own-cluster.ts';
+import type { Site } from './rig/site.ts';
+import type { ChaosSettings } from './run-settings.ts';
+import type { FaultSpan } from './scenarios/stage.ts';
+import { allWorkloads } from './workloads/all-workloads.ts';
 import {
   type CallTiming,
   isDefect,
   type WorkloadContext,
   type WorkloadEnding,
-} from './workloads/workload.js';
-import { type WorkloadName, workloadNames } from './workloads/workload-names.js';
+} from './workloads/workload.ts';
+import { type WorkloadName, workloadNames } from './workloads/workload-names.ts';
 
 export interface EndedRun {
   /** Null when run against the user's own cluster, whose endpoints are the summary. */

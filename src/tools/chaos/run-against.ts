@@ -1,21 +1,21 @@
 /** Runs workloads and checkers against the user's own cluster; the user injects the faults. */
 
-import { connectWithin } from '../../api/client/index.js';
-import type { Themis } from '../../api/database/index.js';
-import { isThemisError, messageOf, must, untilAborted } from '../../runtime/base/index.js';
-import { machineMs, within } from '../../runtime/io/index.js';
-import { type NodesClock, rangeOf } from '../checker/index.js';
-import { compareAllReplicas } from './compare-replicas.js';
-import { evidenceOf, prolong, showViolation } from './evidence.js';
-import { judgeRun } from './judge-run.js';
-import type { ChaosResult } from './report/page.js';
-import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.js';
-import { Clients } from './rig/clients.js';
-import { type ChaosDeps, chaosWaitMsMax, type Site } from './rig/site.js';
-import { beginRun, type ChaosSettings } from './run-settings.js';
-import { placeIn, prefixesOfRun } from './workloads/all-workloads.js';
-import type { WorkloadKeys } from './workloads/reads.js';
-import type { WorkloadContext } from './workloads/workload.js';
+import { connectWithin } from '../../api/client/index.ts';
+import type { Themis } from '../../api/database/index.ts';
+import { isThemisError, messageOf, must, untilAborted } from '../../runtime/base/index.ts';
+import { machineMs, within } from '../../runtime/io/index.ts';
+import { type NodesClock, rangeOf } from '../checker/index.ts';
+import { compareAllReplicas } from './compare-replicas.ts';
+import { evidenceOf, prolong, showViolation } from './evidence.ts';
+import { judgeRun } from './judge-run.ts';
+import type { ChaosResult } from './report/page.ts';
+import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.ts';
+import { Clients } from './rig/clients.ts';
+import { type ChaosDeps, chaosWaitMsMax, type Site } from './rig/site.ts';
+import { beginRun, type ChaosSettings } from './run-settings.ts';
+import { placeIn, prefixesOfRun } from './workloads/all-workloads.ts';
+import type { WorkloadKeys } from './workloads/reads.ts';
+import type { WorkloadContext } from './workloads/workload.ts';
 
 export interface UserCluster {
   readonly endpoints: string;

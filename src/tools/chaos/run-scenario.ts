@@ -1,25 +1,25 @@
 /** Plays a scenario on a cluster of its own: start, rounds of faults, recovery, verdict. */
 
-import { machineMs } from '../../runtime/io/index.js';
-import { compareAllReplicas } from './compare-replicas.js';
-import { evidenceOf, prolong, showViolation } from './evidence.js';
-import { attempt, judgeRun } from './judge-run.js';
-import type { ChaosResult } from './report/page.js';
-import { checkOf, type Evidence } from './report/run-report.js';
-import type { ThemisProgram } from './rig/child-program.js';
-import { Clients, clientHosts } from './rig/clients.js';
-import { founders, OwnCluster } from './rig/own-cluster.js';
-import type { ChaosDeps } from './rig/site.js';
-import { beginRun, type ChaosSettings } from './run-settings.js';
-import { runShared } from './run-shared.js';
+import { machineMs } from '../../runtime/io/index.ts';
+import { compareAllReplicas } from './compare-replicas.ts';
+import { evidenceOf, prolong, showViolation } from './evidence.ts';
+import { attempt, judgeRun } from './judge-run.ts';
+import type { ChaosResult } from './report/page.ts';
+import { checkOf, type Evidence } from './report/run-report.ts';
+import type { ThemisProgram } from './rig/child-program.ts';
+import { Clients, clientHosts } from './rig/clients.ts';
+import { founders, OwnCluster } from './rig/own-cluster.ts';
+import type { ChaosDeps } from './rig/site.ts';
+import { beginRun, type ChaosSettings } from './run-settings.ts';
+import { runShared } from './run-shared.ts';
 import {
   type ChaosScenario,
   type ListedScenario,
   Stage,
   type StageDeps,
-} from './scenarios/stage.js';
-import { placeIn, prefixesOfRun } from './workloads/all-workloads.js';
-import { workloadNames } from './workloads/workload-names.js';
+} from './scenarios/stage.ts';
+import { placeIn, prefixesOfRun } from './workloads/all-workloads.ts';
+import { workloadNames } from './workloads/workload-names.ts';
 
 const roundSeconds = 5;
 /** A change of leader can leave a comparison of the replicas incomplete. */

@@ -1,11 +1,11 @@
 /** The settings and the setup that both kinds of run share. */
 import { join } from 'node:path';
-import type { ProtocolName } from '../../protocols/transaction/index.js';
-import { machineMs, nodeClock, seededRandom, systemRandom } from '../../runtime/io/index.js';
-import type { NodesClock } from '../checker/index.js';
-import { type ChaosDeps, Site } from './rig/site.js';
-import type { WorkloadSettings } from './workloads/all-workloads.js';
-import type { WorkloadName } from './workloads/workload-names.js';
+import type { ProtocolName } from '../../protocols/transaction/index.ts';
+import { machineMs, nodeClock, seededRandom, systemRandom } from '../../runtime/io/index.ts';
+import type { NodesClock } from '../checker/index.ts';
+import { type ChaosDeps, Site } from './rig/site.ts';
+import type { WorkloadSettings } from './workloads/all-workloads.ts';
+import type { WorkloadName } from './workloads/workload-names.ts';
 
 export interface ChaosSettings {
   readonly seed: number;

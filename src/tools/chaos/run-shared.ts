@@ -1,18 +1,18 @@
 /** The scenario without nodes: clients share one folder, and its owner is killed under their calls. */
 
-import { open, type Themis } from '../../api/database/index.js';
-import { must } from '../../runtime/base/index.js';
-import { machineMs, seededRandom } from '../../runtime/io/index.js';
-import { evidenceOf, prolong, showViolation } from './evidence.js';
-import { attempt, judgeRun } from './judge-run.js';
-import type { ChaosResult } from './report/page.js';
-import { checkOf, type Evidence } from './report/run-report.js';
-import { Clients, clientHosts } from './rig/clients.js';
-import type { ChaosDeps, Site } from './rig/site.js';
-import { beginRun, type ChaosSettings } from './run-settings.js';
-import { type ChaosScenario, type FaultSpan, planText } from './scenarios/stage.js';
-import { placeIn } from './workloads/all-workloads.js';
-import type { CallTiming } from './workloads/workload.js';
+import { open, type Themis } from '../../api/database/index.ts';
+import { must } from '../../runtime/base/index.ts';
+import { machineMs, seededRandom } from '../../runtime/io/index.ts';
+import { evidenceOf, prolong, showViolation } from './evidence.ts';
+import { attempt, judgeRun } from './judge-run.ts';
+import type { ChaosResult } from './report/page.ts';
+import { checkOf, type Evidence } from './report/run-report.ts';
+import { Clients, clientHosts } from './rig/clients.ts';
+import type { ChaosDeps, Site } from './rig/site.ts';
+import { beginRun, type ChaosSettings } from './run-settings.ts';
+import { type ChaosScenario, type FaultSpan, planText } from './scenarios/stage.ts';
+import { placeIn } from './workloads/all-workloads.ts';
+import type { CallTiming } from './workloads/workload.ts';
 
 const roundMs = 3_000;
 const hitsMin = 2;

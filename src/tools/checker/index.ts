@@ -2,13 +2,13 @@
  * checker: checks histories: linearizability, isolation of transactions, watches, states of keys.
  * Invariants: a verdict depends only on the history; a search that hits a limit never passes.
  */
-export { isAbort } from './isolation/abort.js';
-export { type Anomaly, anomaly } from './isolation/anomaly.js';
+export { isAbort } from './isolation/abort.ts';
+export { type Anomaly, anomaly } from './isolation/anomaly.ts';
 export {
   type CheckedIsolation,
   findAnomalies,
   forbiddenOf,
-} from './isolation/check.js';
+} from './isolation/check.ts';
 export {
   allLists,
   type FoundEntries,
@@ -20,9 +20,9 @@ export {
   rangeOf,
   readOf,
   writesOf,
-} from './isolation/stored-lists.js';
-export type { ListStep, ListSteps, RecordedTransaction } from './isolation/transactions.js';
-export { findWatchAnomalies, type WatchedChange } from './isolation/watch-anomalies.js';
+} from './isolation/stored-lists.ts';
+export type { ListStep, ListSteps, RecordedTransaction } from './isolation/transactions.ts';
+export { findWatchAnomalies, type WatchedChange } from './isolation/watch-anomalies.ts';
 export {
   findWrongKeys,
   type KeyChange,
@@ -32,8 +32,8 @@ export {
   type KeysRead,
   type NodesClock,
   writtenKeys,
-} from './keys/key-reads.js';
-export { checkLinearizability } from './linearizability/check.js';
-export { type HistoryEvent, mergedOperationsOf } from './linearizability/history.js';
-export { HistoryRecorder } from './linearizability/history-recorder.js';
-export type { KeyValueInput, KeyValueOutput } from './linearizability/key-value-model.js';
+} from './keys/key-reads.ts';
+export { checkLinearizability } from './linearizability/check.ts';
+export { type HistoryEvent, mergedOperationsOf } from './linearizability/history.ts';
+export { HistoryRecorder } from './linearizability/history-recorder.ts';
+export type { KeyValueInput, KeyValueOutput } from './linearizability/key-value-model.ts';

@@ -1,29 +1,29 @@
 /** Every command of `themis`, as data; implementations are loaded when they run. */
 
-import { limits } from '../../runtime/config/index.js';
-import { archiveCommands } from './archive/commands.js';
-import { backupCommands } from './backup/commands.js';
-import { benchCommand } from './bench/commands.js';
-import { certCommands } from './cert/commands.js';
-import { chaosCommands } from './chaos/commands.js';
-import { clusterCommands } from './cluster/commands.js';
-import { collectionCommands } from './collection/commands.js';
-import type { Command } from './common/command.js';
-import { command, dataCommand, storeCommand } from './common/define-command.js';
-import { textEncodings } from './common/encoding.js';
-import { demoEngineFlags } from './common/engine-flags.js';
-import { exitCodes } from './common/exit-codes.js';
-import type { Flag } from './common/flag.js';
-import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.js';
-import { consoleCommand, consolePortFlag } from './console/commands.js';
-import { deviceCommands } from './device/commands.js';
-import { leaseCommands } from './lease/commands.js';
-import { nodeCommands } from './node/commands.js';
-import { objectCommands } from './object/commands.js';
-import { queueCommands } from './queue/commands.js';
-import { sagaCommands } from './saga/commands.js';
-import { sloCommands } from './slo/commands.js';
-import { transactionCommands } from './transaction/commands.js';
+import { limits } from '../../runtime/config/index.ts';
+import { archiveCommands } from './archive/commands.ts';
+import { backupCommands } from './backup/commands.ts';
+import { benchCommand } from './bench/commands.ts';
+import { certCommands } from './cert/commands.ts';
+import { chaosCommands } from './chaos/commands.ts';
+import { clusterCommands } from './cluster/commands.ts';
+import { collectionCommands } from './collection/commands.ts';
+import type { Command } from './common/command.ts';
+import { command, dataCommand, storeCommand } from './common/define-command.ts';
+import { textEncodings } from './common/encoding.ts';
+import { demoEngineFlags } from './common/engine-flags.ts';
+import { exitCodes } from './common/exit-codes.ts';
+import type { Flag } from './common/flag.ts';
+import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.ts';
+import { consoleCommand, consolePortFlag } from './console/commands.ts';
+import { deviceCommands } from './device/commands.ts';
+import { leaseCommands } from './lease/commands.ts';
+import { nodeCommands } from './node/commands.ts';
+import { objectCommands } from './object/commands.ts';
+import { queueCommands } from './queue/commands.ts';
+import { sagaCommands } from './saga/commands.ts';
+import { sloCommands } from './slo/commands.ts';
+import { transactionCommands } from './transaction/commands.ts';
 
 const seed: Flag = {
   key: 'seed',
@@ -42,7 +42,7 @@ const ttlFlag: Flag = {
   description: 'milliseconds until the value expires (default: never)',
 };
 
-const get = dataCommand('get', async () => (await import('./value.js')).get, {
+const get = dataCommand('get', async () => (await import('./value.ts')).get, {
   summary: 'print the value of a key',
   about:
     'Prints the value of one key, byte for byte, so that it can be piped into a file or another ' +
@@ -66,7 +66,7 @@ const get = dataCommand('get', async () => (await import('./value.js')).get, {
   exits: [exitCodes.notFound],
 });
 
-const put = dataCommand('put', async () => (await import('./value.js')).put, {
+const put = dataCommand('put', async () => (await import('./value.ts')).put, {
   summary: 'store a value under a key',
   about:
     'Stores a value: the second word, the contents of a file, or what arrives on stdin. When the ' +
@@ -93,7 +93,7 @@ const put = dataCommand('put', async () => (await import('./value.js')).put, {
   ],
 });
 
-const remove = dataCommand('delete', async () => (await import('./value.js')).remove, {
+const remove = dataCommand('delete', async () => (await import('./value.ts')).remove, {
   summary: 'delete a key',
   about:
     'Deletes one key. Deleting a key that is not there succeeds too, so that scripts may repeat ' +
@@ -106,7 +106,7 @@ const remove = dataCommand('delete', async () => (await import('./value.js')).re
   ],
 });
 
-const increment = dataCommand('increment', async () => (await import('./value.js')).increment, {
+const increment = dataCommand('increment', async () => (await import('./value.ts')).increment, {
   summary: 'add to a counter',
   about:
     'Adds to the integer under a key atomically, and prints the sum. A missing value counts as ' +
@@ -130,7 +130,7 @@ const increment = dataCommand('increment', async () => (await import('./value.js
   ],
 });
 
-const scan = dataCommand('scan', async () => (await import('./scan.js')).run, {
+const scan = dataCommand('scan', async () => (await import('./scan.ts')).run, {
   summary: 'list entries in the order of their keys',
   about:
     'Lists keys and values in bytewise order of the keys, as they were at one point in time: ' +
@@ -159,7 +159,7 @@ const scan = dataCommand('scan', async () => (await import('./scan.js')).run, {
   ],
 });
 
-const compact = storeCommand('compact', async () => (await import('./compact.js')).run, {
+const compact = storeCommand('compact', async () => (await import('./compact.ts')).run, {
   summary: 'free the disk space of deleted and replaced values',
   about:
     'Rewrites the tables without deleted and replaced values. The log keeps such values for ' +
@@ -172,7 +172,7 @@ const compact = storeCommand('compact', async () => (await import('./compact.js'
   ],
 });
 
-const status = storeCommand('status', async () => (await import('./status.js')).run, {
+const status = storeCommand('status', async () => (await import('./status.ts')).run, {
   summary: 'show how a store is doing',
   about:
     'Opens a store and shows its health first, in one sentence, then the log, the applied ' +
@@ -184,7 +184,7 @@ const status = storeCommand('status', async () => (await import('./status.js')).
   ],
 });
 
-const demo = command('demo', async () => (await import('./demo/run.js')).run, {
+const demo = command('demo', async () => (await import('./demo/run.ts')).run, {
   summary: 'watch it crash, rot, lose devices and nodes, and heal',
   about:
     'Stores thousands of real files and records, kills a writing process with kill -9 several ' +
@@ -235,7 +235,7 @@ const demo = command('demo', async () => (await import('./demo/run.js')).run, {
 });
 
 /** The process that `demo` kills. */
-const demoWriter = command('demo-writer', async () => (await import('./demo/writer.js')).run, {
+const demoWriter = command('demo-writer', async () => (await import('./demo/writer.ts')).run, {
   summary: 'write until killed',
   about: 'Started by themis demo: writes to its store until it is killed.',
   flags: [
@@ -247,7 +247,7 @@ const demoWriter = command('demo-writer', async () => (await import('./demo/writ
   isHidden: true,
 });
 
-const doctor = storeCommand('doctor', async () => (await import('./doctor/run.js')).run, {
+const doctor = storeCommand('doctor', async () => (await import('./doctor/run.ts')).run, {
   isLocal: true,
   summary: 'say what this machine is good for, and what is wrong with a folder',
   about:

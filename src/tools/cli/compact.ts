@@ -1,8 +1,8 @@
 /** themis compact: frees the disk space of deleted and replaced values. */
 
-import type { Answer, CommandContext } from './common/command.js';
-import { withStore } from './common/with-store.js';
-import { bytesText } from './text/units-text.js';
+import type { Answer, CommandContext } from './common/command.ts';
+import { withStore } from './common/with-store.ts';
+import { bytesText } from './text/units-text.ts';
 
 export function run(context: CommandContext): Promise<Answer> {
   const { settings, signal } = context;

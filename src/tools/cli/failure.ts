@@ -1,6 +1,6 @@
 /** How an error that ends a command is shown: one line, or one JSON object. */
-import { codeOf, messageOf, withoutSecrets } from '../../runtime/base/index.js';
-import type { ExitCode } from './common/exit-codes.js';
+import { codeOf, messageOf, withoutSecrets } from '../../runtime/base/index.ts';
+import type { ExitCode } from './common/exit-codes.ts';
 
 /** `themis: <code>: <message>`, on one line whatever the message holds. */
 export function failureLine(error: unknown): string {

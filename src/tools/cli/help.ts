@@ -2,19 +2,19 @@
  * The pages of `--help`, each at most 80 columns wide: of the program, a noun, a command, and one
  * for the engine's options, which every command that opens a store takes.
  */
-import type { Command, CommandArgument } from './common/command.js';
-import { engineFlags } from './common/engine-flags.js';
-import { exitCodeMeanings, exitCodes } from './common/exit-codes.js';
+import type { Command, CommandArgument } from './common/command.ts';
+import { engineFlags } from './common/engine-flags.ts';
+import { exitCodeMeanings, exitCodes } from './common/exit-codes.ts';
 import {
   environmentName,
   type Flag,
   flagDescription,
   flagName,
   flagSyntax,
-} from './common/flag.js';
-import { globalFlags } from './common/global-flags.js';
-import { type Pair, renderPairs } from './text/table.js';
-import { wrap } from './text/text-width.js';
+} from './common/flag.ts';
+import { globalFlags } from './common/global-flags.ts';
+import { type Pair, renderPairs } from './text/table.ts';
+import { wrap } from './text/text-width.ts';
 
 const pageWidth = 80;
 const enginePage = 'themis help engine';

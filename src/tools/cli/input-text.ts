@@ -1,8 +1,8 @@
 /** Words of the command line that are not UTF-8. */
 import { isUtf8 } from 'node:buffer';
-import { usageError } from '../../runtime/base/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
-import { readWholeFile } from './common/read-file.js';
+import { usageError } from '../../runtime/base/index.ts';
+import type { FileSystem } from '../../runtime/io/index.ts';
+import { readWholeFile } from './common/read-file.ts';
 
 const replacement = '\ufffd';
 /** Linux exposes the raw command line here, as NUL-terminated arguments. */

@@ -10,8 +10,8 @@
 import { tmpdir } from 'node:os';
 import { isatty } from 'node:tty';
 import { fileURLToPath } from 'node:url';
-import { harmless, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { memoryBytes } from '../../runtime/config/index.js';
+import { harmless, messageOf, ThemisError } from '../../runtime/base/index.ts';
+import { memoryBytes } from '../../runtime/config/index.ts';
 import {
   isNullDevice,
   keepProcessAlive,
@@ -19,13 +19,13 @@ import {
   nodeFileSystem,
   nodeTimers,
   packageVersion,
-} from '../../runtime/io/index.js';
-import { commands } from './commands.js';
-import type { CommandEnvironment } from './common/command.js';
-import { exitCodes } from './common/exit-codes.js';
-import { failureLine } from './failure.js';
-import { runProgram } from './program.js';
-import { tolerateBrokenPipe } from './text/terminal.js';
+} from '../../runtime/io/index.ts';
+import { commands } from './commands.ts';
+import type { CommandEnvironment } from './common/command.ts';
+import { exitCodes } from './common/exit-codes.ts';
+import { failureLine } from './failure.ts';
+import { runProgram } from './program.ts';
+import { tolerateBrokenPipe } from './text/terminal.ts';
 
 const fileSystem = nodeFileSystem();
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -45,7 +45,7 @@ function exitNow(exitCode: typeof process.exitCode, signal: NodeJS.Signals): nev
 }
 
 async function tuneHeap(): Promise<void> {
-  const { heapFlags } = await import('./node/heap-flags.js');
+  const { heapFlags } = await import('./node/heap-flags.ts');
   const { setFlagsFromString } = await import('node:v8');
   const { channel } = await import('node:diagnostics_channel');
   // Saves the code cache while it still matches the flags of the next start.
@@ -64,11 +64,11 @@ const environment: CommandEnvironment = {
   hasInput: () => !isatty(0) && !isNullDevice(0),
   env: process.env,
   openStore: async (folder, options) => {
-    (await import('../../network/session/questions/command-callers.js')).declareCommand();
-    return (await import('./open-folder.js')).openForCommand(folder, options);
+    (await import('../../network/session/questions/command-callers.ts')).declareCommand();
+    return (await import('./open-folder.ts')).openForCommand(folder, options);
   },
   startNode: async (options) => {
-    const node = await (await import('../../api/server/start-node.js')).startNode(options);
+    const node = await (await import('../../api/server/start-node.ts')).startNode(options);
     isNodeRunning = true;
     void node.whenStopped().then(() => {
       isNodeRunning = false;
@@ -83,12 +83,12 @@ const environment: CommandEnvironment = {
     });
   },
   connectStore: async (endpoints, options) => {
-    const { connectWithin } = await import('../../api/client/connect.js');
+    const { connectWithin } = await import('../../api/client/connect.ts');
     // A command reports a wrong address at once.
     return connectWithin<string, string>(endpoints, options, 0);
   },
   attachStore: async (folder, sublevel) =>
-    (await import('../../api/database/attach.js')).attach(folder, sublevel),
+    (await import('../../api/database/attach.ts')).attach(folder, sublevel),
   exitOnSignal() {
     for (const name of signals) process.removeAllListeners(name);
   },

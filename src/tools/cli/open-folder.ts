@@ -1,13 +1,13 @@
 /** Opens a folder of this machine for a command. */
-import { opened, openFolder, Themis } from '../../api/database/index.js';
-import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
-import { nodeFileSystem } from '../../runtime/io/index.js';
+import { opened, openFolder, Themis } from '../../api/database/index.ts';
+import { type ThemisOptions, validateOptions } from '../../runtime/config/index.ts';
+import { nodeFileSystem } from '../../runtime/io/index.ts';
 import {
   claimForCommand,
   excludeWriters,
   type FolderLock,
   inspectFolder,
-} from '../../store/core/index.js';
+} from '../../store/core/index.ts';
 
 /** A command needs no archive: the program's next `open` ships its writes. */
 function open(folder: string, options: ThemisOptions): Promise<Themis> {

@@ -12,25 +12,25 @@
  */
 import { resolve } from 'node:path';
 import { CommanderError, Option, Command as Parser } from 'commander';
-import { usageError } from '../../runtime/base/index.js';
-import type { Command, CommandEnvironment } from './common/command.js';
-import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.js';
-import { environmentName, type Flag, flagName, flagSyntax } from './common/flag.js';
-import { configFlag, globalFlags } from './common/global-flags.js';
+import { usageError } from '../../runtime/base/index.ts';
+import type { Command, CommandEnvironment } from './common/command.ts';
+import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.ts';
+import { environmentName, type Flag, flagName, flagSyntax } from './common/flag.ts';
+import { configFlag, globalFlags } from './common/global-flags.ts';
 import {
   readSettingsFile,
   refuseVariables,
   resolveSettings,
   type Settings,
-} from './common/settings.js';
-import { didYouMean } from './common/suggestion.js';
-import { failureJson, failureLine, failureStack } from './failure.js';
-import { commandHelp, engineHelp, groupHelp, programHelp } from './help.js';
-import { checkWords } from './input-text.js';
-import { lastSettings } from './node/last-settings.js';
-import { escapedText } from './text/escapes.js';
-import { createTerminal, PipeClosed, type TerminalStreams } from './text/terminal.js';
-import { checkTopic, usageMessage } from './usage.js';
+} from './common/settings.ts';
+import { didYouMean } from './common/suggestion.ts';
+import { failureJson, failureLine, failureStack } from './failure.ts';
+import { commandHelp, engineHelp, groupHelp, programHelp } from './help.ts';
+import { checkWords } from './input-text.ts';
+import { lastSettings } from './node/last-settings.ts';
+import { escapedText } from './text/escapes.ts';
+import { createTerminal, PipeClosed, type TerminalStreams } from './text/terminal.ts';
+import { checkTopic, usageMessage } from './usage.ts';
 
 export interface ProgramInput {
   readonly words: readonly string[];

@@ -1,16 +1,16 @@
 /** themis scan: entries in the order of their keys. */
 
-import { recordJson } from '../../modules/collection/index.js';
-import { isBytes } from '../../runtime/base/index.js';
-import type { ValueStat } from '../../store/contract/index.js';
-import type { CommandContext } from './common/command.js';
-import { encodeBytes, type TextEncoding } from './common/encoding.js';
-import { keyEncodingOf, printedKey } from './common/key-argument.js';
-import { listEntries, rangeOf } from './common/key-range.js';
-import { asBytes, readStore, throwIfAborted } from './common/with-store.js';
-import { jobJson } from './queue/job-json.js';
-import { fit, printable } from './text/text-width.js';
-import { bytesText } from './text/units-text.js';
+import { recordJson } from '../../modules/collection/index.ts';
+import { isBytes } from '../../runtime/base/index.ts';
+import type { ValueStat } from '../../store/contract/index.ts';
+import type { CommandContext } from './common/command.ts';
+import { encodeBytes, type TextEncoding } from './common/encoding.ts';
+import { keyEncodingOf, printedKey } from './common/key-argument.ts';
+import { listEntries, rangeOf } from './common/key-range.ts';
+import { asBytes, readStore, throwIfAborted } from './common/with-store.ts';
+import { jobJson } from './queue/job-json.ts';
+import { fit, printable } from './text/text-width.ts';
+import { bytesText } from './text/units-text.ts';
 
 /** A value that lies on devices and was not asked for is shown by its size. Null: keys only. */
 type ShownValue = Uint8Array | ValueStat | null;

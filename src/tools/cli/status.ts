@@ -1,25 +1,25 @@
 /** themis status: the status of a store. */
 
-import type { Themis } from '../../api/database/index.js';
-import { findCollections, unfinishedPasses } from '../../modules/collection/index.js';
-import { countText, harmless, isThemisError, plural } from '../../runtime/base/index.js';
-import { within } from '../../runtime/io/index.js';
-import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.js';
+import type { Themis } from '../../api/database/index.ts';
+import { findCollections, unfinishedPasses } from '../../modules/collection/index.ts';
+import { countText, harmless, isThemisError, plural } from '../../runtime/base/index.ts';
+import { within } from '../../runtime/io/index.ts';
+import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.ts';
 import type {
   GroupStatus,
   Health,
   RecoveryReport,
   StoreContents,
   StoreStatus,
-} from '../../store/contract/index.js';
-import { activityPairs, applicationTable, headline } from './cluster/text.js';
-import type { Answer, CommandContext } from './common/command.js';
-import { exitCodes } from './common/exit-codes.js';
-import { queryStore } from './common/with-store.js';
-import { trafficText } from './slo/traffic-text.js';
-import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
-import { type Pair, renderPairs, renderTable } from './text/table.js';
-import { bytesText, durationText } from './text/units-text.js';
+} from '../../store/contract/index.ts';
+import { activityPairs, applicationTable, headline } from './cluster/text.ts';
+import type { Answer, CommandContext } from './common/command.ts';
+import { exitCodes } from './common/exit-codes.ts';
+import { queryStore } from './common/with-store.ts';
+import { trafficText } from './slo/traffic-text.ts';
+import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.ts';
+import { type Pair, renderPairs, renderTable } from './text/table.ts';
+import { bytesText, durationText } from './text/units-text.ts';
 
 interface UnfinishedPass {
   /** The application, unless the collection is one of the store itself. */

@@ -1,8 +1,8 @@
 /** Errors of a command line, with the command that was probably meant. */
 import type { CommanderError } from 'commander';
-import { usageError } from '../../runtime/base/index.js';
-import { nearestWord } from '../../runtime/config/index.js';
-import type { Command } from './common/command.js';
+import { usageError } from '../../runtime/base/index.ts';
+import { nearestWord } from '../../runtime/config/index.ts';
+import type { Command } from './common/command.ts';
 
 type CommandPaths = readonly Command['path'][];
 

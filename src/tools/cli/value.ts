@@ -1,17 +1,17 @@
 /** themis put, get, increment and delete: one value. */
 
-import type { Themis } from '../../api/database/index.js';
-import { placeOf, recordJson } from '../../modules/collection/index.js';
-import { isBytes, usageError } from '../../runtime/base/index.js';
-import type { Answer, CommandContext } from './common/command.js';
-import { decodeText, encodeBytes, type TextEncoding } from './common/encoding.js';
-import { keyNotFound, namedKey, statOf } from './common/key-argument.js';
-import { checkRawPut, deleteRaw } from './common/raw-writes.js';
-import { countedChunks } from './common/transfer.js';
-import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
-import { asBytes, readStore, throwIfAborted, withStore } from './common/with-store.js';
-import { isJobKey, jobJson } from './queue/job-json.js';
-import { bytesText } from './text/units-text.js';
+import type { Themis } from '../../api/database/index.ts';
+import { placeOf, recordJson } from '../../modules/collection/index.ts';
+import { isBytes, usageError } from '../../runtime/base/index.ts';
+import type { Answer, CommandContext } from './common/command.ts';
+import { decodeText, encodeBytes, type TextEncoding } from './common/encoding.ts';
+import { keyNotFound, namedKey, statOf } from './common/key-argument.ts';
+import { checkRawPut, deleteRaw } from './common/raw-writes.ts';
+import { countedChunks } from './common/transfer.ts';
+import { fileSource, stdinSource, type ValueInput } from './common/value-source.ts';
+import { asBytes, readStore, throwIfAborted, withStore } from './common/with-store.ts';
+import { isJobKey, jobJson } from './queue/job-json.ts';
+import { bytesText } from './text/units-text.ts';
 
 export async function put(context: CommandContext): Promise<Answer> {
   const { terminal } = context;

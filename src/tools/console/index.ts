@@ -8,5 +8,5 @@
  * Invariants: the console has the rights of the operator who started it and no others; an action
  * runs only after its plan was shown, and while that plan holds. May import: earlier groups.
  */
-export { serveConsole } from './server/serve-console.js';
-export type { ClusterControl, ConsoleTarget, StoreBorrower } from './server/target.js';
+export { serveConsole } from './server/serve-console.ts';
+export type { ClusterControl, ConsoleTarget, StoreBorrower } from './server/target.ts';

@@ -1,17 +1,17 @@
 /** The data that the console's server and its page exchange. Types only: the page imports it. */
 
-import type { JobInfo, QueueStats } from '../../modules/queue/index.js';
-import type { LeaseStatus } from '../../protocols/leases/index.js';
-import type { SagaStatus } from '../../protocols/saga/index.js';
-import type { TransactionStatus } from '../../protocols/transaction/index.js';
-import type { ThemisEvent } from '../../runtime/base/index.js';
+import type { JobInfo, QueueStats } from '../../modules/queue/index.ts';
+import type { LeaseStatus } from '../../protocols/leases/index.ts';
+import type { SagaStatus } from '../../protocols/saga/index.ts';
+import type { TransactionStatus } from '../../protocols/transaction/index.ts';
+import type { ThemisEvent } from '../../runtime/base/index.ts';
 import type {
   CapacityReport,
   SloReport,
   TrafficReport,
   UsageHistory,
-} from '../../runtime/slo/index.js';
-import type { ArchiveStatus, Health, ValueStat } from '../../store/contract/index.js';
+} from '../../runtime/slo/index.ts';
+import type { ArchiveStatus, Health, ValueStat } from '../../store/contract/index.ts';
 
 /** The answers of `GET /api/<name>`. */
 export interface ConsoleViews {

@@ -1,9 +1,9 @@
 /** abstract-level's compliance suite on clients of three nodes. */
 // long: the whole suite of abstract-level a second time
-import { RemoteThemis } from '../../../src/api/database/index.js';
-import { clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.js';
-import { runLevelSuite } from '../database/level-suite.js';
+import { RemoteThemis } from '../../../src/api/database/index.ts';
+import { clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.ts';
+import { runLevelSuite } from '../database/level-suite.ts';
 
 interface Place {
   readonly cluster: Promise<ServedCluster>;

@@ -1,11 +1,11 @@
 /** A client whose sessions and description of the cluster come from a test. */
-import { ClientStore, type ClientStoreDeps } from '../../../src/api/client/client-store.js';
-import { ClusterTracker } from '../../../src/api/client/cluster-tracker.js';
-import { CallPolicy } from '../../../src/network/resilience/index.js';
-import type { KnownCluster } from '../../../src/network/rpc/index.js';
-import { keepProcessAlive, nodeRuntime } from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { ClientStore, type ClientStoreDeps } from '../../../src/api/client/client-store.ts';
+import { ClusterTracker } from '../../../src/api/client/cluster-tracker.ts';
+import { CallPolicy } from '../../../src/network/resilience/index.ts';
+import type { KnownCluster } from '../../../src/network/rpc/index.ts';
+import { keepProcessAlive, nodeRuntime } from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 
 export async function clientOver(
   describe: () => KnownCluster,

@@ -5,10 +5,10 @@ import assert from 'node:assert/strict';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { test } from 'uvu';
-import { RemoteThemis, type Themis } from '../../../src/api/database/index.js';
-import { KiB } from '../../../src/runtime/base/index.js';
-import { NodeWorld } from '../../worlds/nodes.js';
-import { clientOf } from '../server/client-of.js';
+import { RemoteThemis, type Themis } from '../../../src/api/database/index.ts';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
+import { clientOf } from '../server/client-of.ts';
 
 setFlagsFromString('--expose-gc');
 const collect: () => void = runInNewContext('gc');

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, type RunningNode, restore, startNode, type Themis } from '../../../src/index.js';
-import { openQueue } from '../../../src/modules/queue/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { program } from '../../tools/cli/spawn-cli.js';
+import { connect, type RunningNode, restore, startNode, type Themis } from '../../../src/index.ts';
+import { openQueue } from '../../../src/modules/queue/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { program } from '../../tools/cli/spawn-cli.ts';
 
 const folder = temporaryFolder();
 let node: RunningNode;

@@ -6,19 +6,19 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, connectWithin } from '../../../src/api/client/index.js';
-import { openClientStore, thisMachine } from '../../../src/api/client/open-client-store.js';
-import type { Themis } from '../../../src/api/database/index.js';
-import { startNode } from '../../../src/api/server/index.js';
-import { greeting } from '../../../src/network/rpc/bare/records.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { until } from '../../promises/trial.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
-import { NodeWorld } from '../../worlds/nodes.js';
-import { freeAddresses } from '../server/free-ports.js';
+import { connect, connectWithin } from '../../../src/api/client/index.ts';
+import { openClientStore, thisMachine } from '../../../src/api/client/open-client-store.ts';
+import type { Themis } from '../../../src/api/database/index.ts';
+import { startNode } from '../../../src/api/server/index.ts';
+import { greeting } from '../../../src/network/rpc/bare/records.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../promises/trial.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
+import { freeAddresses } from '../server/free-ports.ts';
 
 const insecure = { insecure: true } as const;
 
@@ -128,7 +128,7 @@ test('commands take --endpoints in place of --dir', async () => {
 
 test('an idle client does not keep its process alive', async () => {
   await onThreeNodes(async ({ peers: addresses }) => {
-    const entry = new URL('../../../src/index.js', import.meta.url);
+    const entry = new URL('../../../src/index.ts', import.meta.url);
     const script = `import('${entry}').then(async ({ connect }) => {
       const db = await connect('${addresses.join(',')}', { insecure: true });
       await db.put('a', 'b');

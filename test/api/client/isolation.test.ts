@@ -1,19 +1,19 @@
 /** Transactions of clients over several shards are strictly serializable under every workload. */
 import { test } from 'uvu';
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.js';
-import type { CheckedIsolation } from '../../../src/tools/checker/index.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.ts';
+import type { CheckedIsolation } from '../../../src/tools/checker/index.ts';
 import type {
   WorkloadDatabase,
   WorkloadTransaction,
-} from '../../tools/checker/isolation/database.js';
-import { bank, cycle } from '../../tools/checker/isolation/invariant-workloads.js';
-import { listAppend, longFork, writeSkew } from '../../tools/checker/isolation/list-workloads.js';
-import { mustBeClean } from '../../tools/checker/verdicts.js';
-import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { serveCluster } from '../../worlds/served-cluster.js';
+} from '../../tools/checker/isolation/database.ts';
+import { bank, cycle } from '../../tools/checker/isolation/invariant-workloads.ts';
+import { listAppend, longFork, writeSkew } from '../../tools/checker/isolation/list-workloads.ts';
+import { mustBeClean } from '../../tools/checker/verdicts.ts';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { serveCluster } from '../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

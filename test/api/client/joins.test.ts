@@ -2,16 +2,16 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RemoteThemis } from '../../../src/api/database/index.js';
-import { typed } from '../../../src/index.js';
-import { Caller } from '../../../src/network/frames/index.js';
-import { methodOf } from '../../../src/network/session/calls/table.js';
-import { codeOf, KiB } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import type { ShardService } from '../../../src/store/contract/index.js';
-import { virtualClock } from '../../fixtures/virtual-runtime.js';
-import { clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { serveCluster } from '../../worlds/served-cluster.js';
+import { RemoteThemis } from '../../../src/api/database/index.ts';
+import { typed } from '../../../src/index.ts';
+import { Caller } from '../../../src/network/frames/index.ts';
+import { methodOf } from '../../../src/network/session/calls/table.ts';
+import { codeOf, KiB } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import type { ShardService } from '../../../src/store/contract/index.ts';
+import { virtualClock } from '../../fixtures/virtual-runtime.ts';
+import { clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { serveCluster } from '../../worlds/served-cluster.ts';
 
 test.after(keepProcessAlive());
 

@@ -2,12 +2,12 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RemoteThemis } from '../../../src/api/database/index.js';
-import { codeOf, KiB } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { virtualClock } from '../../fixtures/virtual-runtime.js';
-import { clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.js';
+import { RemoteThemis } from '../../../src/api/database/index.ts';
+import { codeOf, KiB } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { virtualClock } from '../../fixtures/virtual-runtime.ts';
+import { clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -2,10 +2,10 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { serveCluster } from '../../worlds/served-cluster.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { serveCluster } from '../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -2,18 +2,18 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { routedCommits } from '../../../src/cluster/router/routes/routed-commits.js';
-import type { ShardCommits } from '../../../src/protocols/transaction/index.js';
-import { isThemisError, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.js';
-import { pagesOf, type StoreEntry } from '../../../src/storage/state/index.js';
-import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
-import { Bank, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
-import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import { routedCommits } from '../../../src/cluster/router/routes/routed-commits.ts';
+import type { ShardCommits } from '../../../src/protocols/transaction/index.ts';
+import { isThemisError, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.ts';
+import { pagesOf, type StoreEntry } from '../../../src/storage/state/index.ts';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.ts';
+import { Bank, whenNothingIsLeft } from '../../protocols/transaction/bank.ts';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { type ServedCluster, serveCluster } from '../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

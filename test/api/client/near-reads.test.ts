@@ -2,19 +2,19 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { nearReads } from '../../../src/api/client/near-reads.js';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { ShardLeader, VersionProofs } from '../../../src/cluster/router/index.js';
-import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
-import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { type Clock, keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { nextRandom, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from '../../worlds/nodes.js';
-import { descriptionBy } from '../server/client-of.js';
-import { clientOver } from './client-over.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import { nearReads } from '../../../src/api/client/near-reads.ts';
+import type { RunningNode } from '../../../src/cluster/member/index.ts';
+import { ShardLeader, VersionProofs } from '../../../src/cluster/router/index.ts';
+import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.ts';
+import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { type Clock, keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { nextRandom, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
+import { descriptionBy } from '../server/client-of.ts';
+import { clientOver } from './client-over.ts';
 
 const key = Buffer.from('k');
 const timers = virtualTimers;

@@ -9,13 +9,13 @@ import {
   type RunningNode,
   startNode,
   type Themis,
-} from '../../../src/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { balancerNames, limits } from '../../../src/runtime/config/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { until } from '../../promises/trial.js';
-import { freeAddresses } from '../server/free-ports.js';
-import { ClientNetwork, type Link } from './client-network.js';
+} from '../../../src/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { balancerNames, limits } from '../../../src/runtime/config/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../promises/trial.ts';
+import { freeAddresses } from '../server/free-ports.ts';
+import { ClientNetwork, type Link } from './client-network.ts';
 
 const unanswered = /^THEMIS_(UNAVAILABLE|DEADLINE_EXCEEDED)$/;
 const foreign = 'THEMIS_CLUSTER_FOREIGN';

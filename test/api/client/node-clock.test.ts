@@ -2,9 +2,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { NodeClock } from '../../../src/api/client/node-clock.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { NodeClock } from '../../../src/api/client/node-clock.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 const hourMs = 3_600_000;
 

@@ -2,16 +2,16 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { NodeFinder } from '../../../src/api/client/node-finder.js';
-import { thisMachine } from '../../../src/api/client/open-client-store.js';
-import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
-import type { KnownCluster } from '../../../src/network/rpc/index.js';
-import { featureLevel } from '../../../src/protocols/metadata/index.js';
-import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { VirtualTime } from '../../network/resilience/virtual-time.js';
+import { NodeFinder } from '../../../src/api/client/node-finder.ts';
+import { thisMachine } from '../../../src/api/client/open-client-store.ts';
+import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.ts';
+import type { KnownCluster } from '../../../src/network/rpc/index.ts';
+import { featureLevel } from '../../../src/protocols/metadata/index.ts';
+import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import { VirtualTime } from '../../network/resilience/virtual-time.ts';
 
 type Answer = () => Promise<KnownCluster>;
 

@@ -1,11 +1,11 @@
 /** All waits of `connect` are under one deadline. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openClientStore, thisMachine } from '../../../src/api/client/open-client-store.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { BusyLoop } from '../../network/resilience/busy-loop.js';
+import { openClientStore, thisMachine } from '../../../src/api/client/open-client-store.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { BusyLoop } from '../../network/resilience/busy-loop.ts';
 
 test('connect fails at its deadline though a step of it never ends', async () => {
   const clock = new ManualClock();

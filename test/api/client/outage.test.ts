@@ -2,18 +2,18 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ClusterAccess } from '../../../src/api/client/cluster-access.js';
+import { ClusterAccess } from '../../../src/api/client/cluster-access.ts';
 import {
   NodeTable,
   noGuard,
   type RemoteShard,
   ServedNode,
-} from '../../../src/network/session/index.js';
-import { featureLevel } from '../../../src/protocols/metadata/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { type FramePort, memoryFramePorts } from '../../../src/runtime/io/index.js';
-import { VirtualTime } from '../../network/resilience/virtual-time.js';
+} from '../../../src/network/session/index.ts';
+import { featureLevel } from '../../../src/protocols/metadata/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { type FramePort, memoryFramePorts } from '../../../src/runtime/io/index.ts';
+import { VirtualTime } from '../../network/resilience/virtual-time.ts';
 
 type ServedNodeDeps = ConstructorParameters<typeof ServedNode>[0];
 

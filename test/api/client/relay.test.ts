@@ -2,15 +2,15 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RemoteNode, RemoteShard } from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
-import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
-import { userRange } from '../../../src/storage/state/index.js';
-import { StreamSource } from '../../../src/store/writes/stream-source.js';
-import { virtualTimers } from '../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { serveCluster } from '../../worlds/served-cluster.js';
+import { RemoteNode, RemoteShard } from '../../../src/network/session/index.ts';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.ts';
+import { codeOf, MiB, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.ts';
+import { userRange } from '../../../src/storage/state/index.ts';
+import { StreamSource } from '../../../src/store/writes/stream-source.ts';
+import { virtualTimers } from '../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { serveCluster } from '../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

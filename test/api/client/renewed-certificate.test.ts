@@ -5,13 +5,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, startNode } from '../../../src/index.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { keepProcessAlive, nodeTimers, pause } from '../../../src/runtime/io/index.js';
-import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
-import { eventually } from '../../deploy/eventually.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { connect, startNode } from '../../../src/index.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { keepProcessAlive, nodeTimers, pause } from '../../../src/runtime/io/index.ts';
+import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import {
   authority,
   client,
@@ -19,8 +19,8 @@ import {
   issueFor,
   node,
   nowMs,
-} from '../../network/security/certificates.js';
-import { until } from '../../promises/trial.js';
+} from '../../network/security/certificates.ts';
+import { until } from '../../promises/trial.ts';
 
 const root = temporaryFolder();
 

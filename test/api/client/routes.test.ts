@@ -2,18 +2,18 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ClusterAccess } from '../../../src/api/client/cluster-access.js';
-import { CheckedPort } from '../../../src/network/session/node-client/checked-port.js';
+import { ClusterAccess } from '../../../src/api/client/cluster-access.ts';
+import { CheckedPort } from '../../../src/network/session/node-client/checked-port.ts';
 import {
   type NamedRoute,
   NodeDialer,
-} from '../../../src/network/session/node-client/node-dialer.js';
-import { featureLevel } from '../../../src/protocols/metadata/index.js';
-import { codeOf, messageOf, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { type FramePort, noListener } from '../../../src/runtime/io/index.js';
-import { foreignCause } from '../../../src/store/contract/index.js';
-import { VirtualTime } from '../../network/resilience/virtual-time.js';
+} from '../../../src/network/session/node-client/node-dialer.ts';
+import { featureLevel } from '../../../src/protocols/metadata/index.ts';
+import { codeOf, messageOf, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { type FramePort, noListener } from '../../../src/runtime/io/index.ts';
+import { foreignCause } from '../../../src/store/contract/index.ts';
+import { VirtualTime } from '../../network/resilience/virtual-time.ts';
 
 type Address = 'answers' | 'refuses' | 'is silent';
 

@@ -2,15 +2,15 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { opened, RemoteThemis } from '../../../src/api/database/index.js';
-import type { Themis } from '../../../src/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, within } from '../../../src/runtime/io/index.js';
-import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
-import { until, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
-import { spreadKeys } from '../../promises/keys.js';
-import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { serveCluster } from '../../worlds/served-cluster.js';
+import { opened, RemoteThemis } from '../../../src/api/database/index.ts';
+import type { Themis } from '../../../src/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive, within } from '../../../src/runtime/io/index.ts';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.ts';
+import { until, virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.ts';
+import { spreadKeys } from '../../promises/keys.ts';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { serveCluster } from '../../worlds/served-cluster.ts';
 
 test.after(keepProcessAlive());
 

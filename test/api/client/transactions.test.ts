@@ -2,15 +2,15 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { RoutedStore } from '../../../src/cluster/router/index.js';
-import type { Attempt } from '../../../src/protocols/transaction/index.js';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { nextRandom } from '../../fixtures/virtual-runtime.js';
-import { Bank, type BankOptions, whenNothingIsLeft } from '../../protocols/transaction/bank.js';
-import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.js';
-import { serveCluster } from '../../worlds/served-cluster.js';
+import type { RoutedStore } from '../../../src/cluster/router/index.ts';
+import type { Attempt } from '../../../src/protocols/transaction/index.ts';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { nextRandom } from '../../fixtures/virtual-runtime.ts';
+import { Bank, type BankOptions, whenNothingIsLeft } from '../../protocols/transaction/bank.ts';
+import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.ts';
+import { serveCluster } from '../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -2,9 +2,9 @@
 // virtual-time: a cluster in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { applicationView, opened, RemoteThemis } from '../../../src/api/database/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
+import { applicationView, opened, RemoteThemis } from '../../../src/api/database/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.ts';
 
 test.after(keepProcessAlive());
 

@@ -6,11 +6,11 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis, type ThemisOptions } from '../../../src/index.js';
-import { must, viewOf } from '../../../src/runtime/base/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis, type ThemisOptions } from '../../../src/index.ts';
+import { must, viewOf } from '../../../src/runtime/base/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const MiB = 1024 * 1024;
 const options = { segmentBytes: MiB } as const;

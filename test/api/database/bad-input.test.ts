@@ -6,11 +6,11 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, Themis, type ThemisOptions } from '../../../src/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits, type Option, optionTable } from '../../../src/runtime/config/index.js';
-import { runWriter } from '../../crash/writer-process.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, Themis, type ThemisOptions } from '../../../src/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits, type Option, optionTable } from '../../../src/runtime/config/index.ts';
+import { runWriter } from '../../crash/writer-process.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const MiB = 1024 * 1024;
 const options = { segmentBytes: MiB } as const;

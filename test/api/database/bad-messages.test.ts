@@ -4,16 +4,16 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.ts';
 import {
   type Envelope,
   encodePacket,
   type GroupMessage,
-} from '../../../src/protocols/consensus/index.js';
-import type { Message } from '../../../src/protocols/consensus/message.js';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { clusterId, command, World, type WorldNode } from './replica-world.js';
+} from '../../../src/protocols/consensus/index.ts';
+import type { Message } from '../../../src/protocols/consensus/message.ts';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { clusterId, command, World, type WorldNode } from './replica-world.ts';
 
 interface Scene {
   readonly world: World;

@@ -4,14 +4,14 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
-import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { loadCacheCalls } from '../../../src/runtime/kernel/index.js';
-import { openPlainCache, type PlainCache } from '../../../src/store/core/plain/plain-cache.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
+import { open, type Themis } from '../../../src/index.ts';
+import { KiB, MiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { loadCacheCalls } from '../../../src/runtime/kernel/index.ts';
+import { openPlainCache, type PlainCache } from '../../../src/store/core/plain/plain-cache.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf } from '../../runner/skip.ts';
 
 const value = 'x'.repeat(32 * KiB);
 const keys = Array.from({ length: (80 * MiB) / value.length }, (_, at) => `key ${at}`);
@@ -111,7 +111,7 @@ testAddon('a thread with a store takes half of the budget, until it is terminate
     for (let i = 0; i < 2 * missesPerFill; i++) own.miss(missBytes);
     return own.cache.bytes;
   };
-  const entry = new URL('../../../src/index.js', import.meta.url).href;
+  const entry = new URL('../../../src/index.ts', import.meta.url).href;
   const program = `
     const { parentPort, workerData } = require('node:worker_threads');
     parentPort.on('message', () => undefined);

@@ -3,9 +3,9 @@
 import { GCProfiler, getHeapStatistics, promiseHooks } from 'node:v8';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
-import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../src/index.ts';
+import { loadLevelCalls } from '../../../src/runtime/kernel/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 type Call = (number: number) => Promise<unknown>;
 

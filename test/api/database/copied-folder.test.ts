@@ -6,12 +6,12 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore, type Themis } from '../../../src/api/database/index.js';
-import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../src/runtime/config/index.js';
-import { takeOverFolder } from '../../../src/store/core/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { finished, runCli, startCli } from '../../tools/cli/spawn-cli.js';
+import { open, restore, type Themis } from '../../../src/api/database/index.ts';
+import { codeOf, MiB, must } from '../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../src/runtime/config/index.ts';
+import { takeOverFolder } from '../../../src/store/core/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { finished, runCli, startCli } from '../../tools/cli/spawn-cli.ts';
 
 /** Large also with replicas, and large enough for its deletion to free a volume. */
 const large = (key: string): string => key.padEnd(3 * MiB, key);

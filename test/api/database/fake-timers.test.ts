@@ -2,8 +2,8 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open } from '../../../src/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 test('writes, reads and close need no global timer', async () => {
   const db = await open(temporaryFolder());

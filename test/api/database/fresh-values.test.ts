@@ -1,9 +1,9 @@
 /** Jobs and queries right after a call see its effect, and hand out nothing of the store's own. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/index.js';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open } from '../../../src/index.ts';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 test('a scrub reads the large value that was just written', async () => {
   const db = await open(temporaryFolder(), { segmentBytes: 8 * MiB });

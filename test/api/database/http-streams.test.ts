@@ -15,10 +15,10 @@ import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { until } from '../../promises/trial.js';
+import { open, type Themis } from '../../../src/index.ts';
+import { codeOf, MiB } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../promises/trial.ts';
 
 const old = Buffer.alloc(2 * MiB, 'old');
 const bytesMax = 20 * MiB;

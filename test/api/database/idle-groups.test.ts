@@ -1,8 +1,8 @@
 /** Hundreds of groups on three nodes that have nothing to do: none of them is looked at. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { World } from './replica-world.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { World } from './replica-world.ts';
 
 const groups = 300;
 

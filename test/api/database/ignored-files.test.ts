@@ -12,9 +12,9 @@ import {
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore } from '../../../src/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, restore } from '../../../src/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const ignored = ['.gitkeep', '.gitignore', '.DS_Store', '._data'];
 const large = 'x'.repeat(100_000);

@@ -7,19 +7,19 @@ import { deepStrictEqual } from 'node:assert';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { storeOf } from '../../../src/api/database/copied-store.js';
-import { open, type Themis, type Transaction } from '../../../src/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { hashBytes } from '../../../src/storage/state/index.js';
-import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
+import { storeOf } from '../../../src/api/database/copied-store.ts';
+import { open, type Themis, type Transaction } from '../../../src/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { hashBytes } from '../../../src/storage/state/index.ts';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.ts';
 import {
   findAnomalies,
   type ListStep,
   type RecordedTransaction,
-} from '../../../src/tools/checker/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { asAnother } from '../../promises/trial.js';
+} from '../../../src/tools/checker/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { asAnother } from '../../promises/trial.ts';
 
 type Level = Pick<Themis<unknown, string>, 'put' | 'del' | 'batch' | 'clear' | 'getEntry'> &
   Pick<Themis<unknown, string>, 'putVersioned' | 'transaction'>;

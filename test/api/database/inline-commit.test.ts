@@ -4,11 +4,11 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, startNode, type Themis } from '../../../src/index.js';
-import { codeOf, MiB, messageOf } from '../../../src/runtime/base/index.js';
-import { SystemError } from '../../../src/runtime/io/index.js';
-import { batchMagic } from '../../../src/storage/wal/batch.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { connect, open, startNode, type Themis } from '../../../src/index.ts';
+import { codeOf, MiB, messageOf } from '../../../src/runtime/base/index.ts';
+import { SystemError } from '../../../src/runtime/io/index.ts';
+import { batchMagic } from '../../../src/storage/wal/batch.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const small = { segmentBytes: MiB };
 const inline = { ...small, inlineCommit: true };

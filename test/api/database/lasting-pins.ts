@@ -1,7 +1,7 @@
 /** Pins that never expire, for tests of other things. */
 
-import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
-import { SnapshotPins } from '../../../src/store/scans/snapshot-pins.js';
+import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { SnapshotPins } from '../../../src/store/scans/snapshot-pins.ts';
 
 export function lastingPins(): SnapshotPins {
   return new SnapshotPins({ clock: nodeClock(), timers: nodeTimers(), secondsMax: 0 });

@@ -5,12 +5,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open } from '../../../src/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
-const entry = new URL('../../../bundle/index.js', import.meta.url).href;
+const entry = new URL('../../../dist/bundle/index.js', import.meta.url).href;
 /** Five of them move the state to its thread. */
 const filler = 'x'.repeat(limits.lightApplyBytesMax / 4);
 

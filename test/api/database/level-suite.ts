@@ -2,8 +2,8 @@
 import { rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import type { Themis, ThemisOptions } from '../../../src/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import type { Themis, ThemisOptions } from '../../../src/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 interface Tape {
   (name: string, body: (t: TapeTest) => unknown): void;

@@ -1,9 +1,9 @@
 /** Ranges that are read on the event loop: beside pending writes, commits and runs of deleted keys. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/index.js';
-import { seededRandom } from '../../../src/runtime/io/time/random-seeded.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open } from '../../../src/index.ts';
+import { seededRandom } from '../../../src/runtime/io/time/random-seeded.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const keys = 600;
 const rounds = 200;

@@ -8,11 +8,11 @@ import { cpSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
-import { open } from '../../../src/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testUnix } from '../../runner/skip.js';
+import { open } from '../../../src/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testUnix } from '../../runner/skip.ts';
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** A copy of the package, which a program may move away. */
 function installed(): string {

@@ -3,11 +3,11 @@ import { readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:
 import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openAnyStore } from '../../../src/api/database/open-any-store.js';
-import { open, restore } from '../../../src/index.js';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
-import { type ThemisOptions, validateOptions } from '../../../src/runtime/config/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { openAnyStore } from '../../../src/api/database/open-any-store.ts';
+import { open, restore } from '../../../src/index.ts';
+import { codeOf, MiB } from '../../../src/runtime/base/index.ts';
+import { type ThemisOptions, validateOptions } from '../../../src/runtime/config/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const key = Uint8Array.of(7);
 

@@ -1,10 +1,10 @@
 /** While the state applies nothing, every read of a range answers, and sees every acknowledged write. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, typed } from '../../../src/index.js';
-import { StateClient } from '../../../src/store/core/apply/state-client.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, typed } from '../../../src/index.ts';
+import { StateClient } from '../../../src/store/core/apply/state-client.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 /** More writes in each shard than the reader's overlay takes. */
 const keys = 4_000;

@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/index.js';
-import { keyOf, nameOf } from '../../../src/protocols/transaction/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open } from '../../../src/index.ts';
+import { keyOf, nameOf } from '../../../src/protocols/transaction/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const anyUnit = fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code));
 const strings = fc.oneof(

@@ -3,9 +3,9 @@ import { ProxyTracerProvider, type Span, type Tracer, trace } from '@opentelemet
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, Themis } from '../../../src/api/database/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, Themis } from '../../../src/api/database/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const small = { segmentBytes: 1 << 20 };
 

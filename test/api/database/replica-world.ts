@@ -3,11 +3,11 @@
  * that moves when a test says so.
  */
 
-import type { GroupListener } from '../../../src/cluster/replica/driver/driven-group.js';
+import type { GroupListener } from '../../../src/cluster/replica/driver/driven-group.ts';
 import {
   NodeDriver,
   type NodeDriverOptions,
-} from '../../../src/cluster/replica/driver/node-driver.js';
+} from '../../../src/cluster/replica/driver/node-driver.ts';
 import {
   type Entry,
   type EntryDraft,
@@ -16,20 +16,20 @@ import {
   type MemberName,
   type Membership,
   type RecoveredGroup,
-} from '../../../src/protocols/consensus/index.js';
-import { KiB } from '../../../src/runtime/base/index.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { KiB } from '../../../src/runtime/base/index.ts';
 import {
   type FileSystem,
   MemoryNetwork,
   seededRandom,
   type Transport,
-} from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { Log, LogInlineDriver, logControlWords } from '../../../src/storage/wal/index.js';
-import { firstGroup, firstMembership } from '../../../src/store/core/log/first-group.js';
-import { reviveGroup } from '../../../src/store/core/log/journal-recovery.js';
-import { startLog } from '../../../src/store/core/log/log-service.js';
-import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.js';
+} from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { Log, LogInlineDriver, logControlWords } from '../../../src/storage/wal/index.ts';
+import { firstGroup, firstMembership } from '../../../src/store/core/log/first-group.ts';
+import { reviveGroup } from '../../../src/store/core/log/journal-recovery.ts';
+import { startLog } from '../../../src/store/core/log/log-service.ts';
+import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.ts';
 
 export const segmentBytes = 64 * KiB;
 export const clusterId = new Uint8Array(16).fill(7);

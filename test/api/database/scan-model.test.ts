@@ -6,10 +6,10 @@
 import type { AbstractSnapshot } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { testSeed as seed } from '../../fixtures/test-seed.js';
-import { openWorld, pass, type World } from './expiry/expiry-world.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { testSeed as seed } from '../../fixtures/test-seed.ts';
+import { openWorld, pass, type World } from './expiry/expiry-world.ts';
 
 const keysMax = 99;
 

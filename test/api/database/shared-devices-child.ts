@@ -3,8 +3,8 @@
  * every word that it is given, and closes when there are no more.
  */
 import { createInterface } from 'node:readline';
-import { open } from '../../../src/api/database/index.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
+import { open } from '../../../src/api/database/index.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
 
 const location = process.argv[2];
 const say = (words: string): void => {

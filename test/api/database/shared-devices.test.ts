@@ -7,12 +7,12 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/api/database/index.js';
-import { codeOf, isThemisError, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { acquireFolderLock } from '../../../src/store/core/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../src/api/database/index.ts';
+import { codeOf, isThemisError, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { acquireFolderLock } from '../../../src/store/core/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
-const childPath = fileURLToPath(new URL('./shared-devices-child.js', import.meta.url));
+const childPath = fileURLToPath(new URL('./shared-devices-child.ts', import.meta.url));
 const textOf = (word: string): string => word.repeat(20_000);
 const names = ['a', 'b', 'c'] as const;
 const options = { redundancy: '2+1', segmentBytes: 2 ** 20 } as const;

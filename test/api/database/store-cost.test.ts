@@ -3,16 +3,16 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
-import { location, newMachine, segmentBytes } from '../../crash/memory-machine.js';
-import { FaultyFileSystem, ManualClock, memoryTimers } from '../../doubles/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../src/index.ts';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { validateOptions } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.ts';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.ts';
+import { location, newMachine, segmentBytes } from '../../crash/memory-machine.ts';
+import { FaultyFileSystem, ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const folder = temporaryFolder();
 

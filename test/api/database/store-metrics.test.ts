@@ -3,11 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, truncateSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/api/database/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { openLevelStore } from '../../../src/storage/state/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../src/api/database/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { openLevelStore } from '../../../src/storage/state/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const buffers = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 

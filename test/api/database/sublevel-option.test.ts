@@ -5,13 +5,13 @@
 import { text } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore, type Themis } from '../../../src/index.js';
-import { openQueue } from '../../../src/modules/queue/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { openNew } from '../../promises/forms.js';
-import { Machine } from '../../tools/cli/in-process.js';
+import { open, restore, type Themis } from '../../../src/index.ts';
+import { openQueue } from '../../../src/modules/queue/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { openNew } from '../../promises/forms.ts';
+import { Machine } from '../../tools/cli/in-process.ts';
 
 /** Leaves the saga `order-17` unfinished, with this input. */
 async function beginSaga(db: Themis, input: string): Promise<void> {

@@ -2,12 +2,12 @@
 import { resolve } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Themis } from '../../../src/api/database/themis.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import type { ThemisOptions, ValidatedOptions } from '../../../src/runtime/config/index.js';
-import type { OpenStore } from '../../../src/store/contract/public-store.js';
-import { type Machine, newMachine, openOn } from '../../crash/memory-machine.js';
-import { hasCode } from '../../fixtures/failures.js';
+import { Themis } from '../../../src/api/database/themis.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import type { ThemisOptions, ValidatedOptions } from '../../../src/runtime/config/index.ts';
+import type { OpenStore } from '../../../src/store/contract/public-store.ts';
+import { type Machine, newMachine, openOn } from '../../crash/memory-machine.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 
 /** A database over a machine in memory; the options that reached the store are kept. */
 function themisOn<K = string, V = string>(machine: Machine, options: ThemisOptions = {}) {

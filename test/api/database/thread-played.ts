@@ -1,6 +1,6 @@
 /** A resident thread that the test plays: what drivers use of one. */
-import type { ThemisError } from '../../../src/runtime/base/index.js';
-import type { ResidentThread } from '../../../src/runtime/pool/resident-thread.js';
+import type { ThemisError } from '../../../src/runtime/base/index.ts';
+import type { ResidentThread } from '../../../src/runtime/pool/resident-thread.ts';
 
 export class ThreadPlayed {
   references = 0;

@@ -1,9 +1,9 @@
 /** Invalid arguments of a transaction, and the durability of the values that it read. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/api/database/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../src/api/database/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 let db: Themis;
 

@@ -7,11 +7,11 @@ import { addAbortSignal, PassThrough, Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { until } from '../../promises/trial.js';
+import { open, type Themis } from '../../../src/index.ts';
+import { codeOf, MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../promises/trial.ts';
 
 type Source = Parameters<Themis['putStream']>[1];
 type Options = Parameters<Themis['putStream']>[2];

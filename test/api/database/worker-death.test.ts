@@ -12,11 +12,11 @@ import { join } from 'node:path';
 import type * as WorkerThreads from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, startNode, type Themis } from '../../../src/index.js';
-import { isThemisError, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { stateAt } from '../../store/backup/archive/archived.js';
+import { open, startNode, type Themis } from '../../../src/index.ts';
+import { isThemisError, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { stateAt } from '../../store/backup/archive/archived.ts';
 
 type Role = 'log' | 'state' | 'compute' | 'archive';
 

@@ -5,8 +5,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
-import { StreamSource } from '../../../src/store/writes/stream-source.js';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.ts';
+import { StreamSource } from '../../../src/store/writes/stream-source.ts';
 import {
   bytesOf,
   contentsOf,
@@ -14,8 +14,8 @@ import {
   onDevices,
   openOn,
   textOf,
-} from '../../crash/memory-machine.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../crash/memory-machine.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 /** Values above 300 bytes go to devices. */
 const sizes = { small: 20, large: 2_000 };

@@ -6,21 +6,21 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { opened, RemoteThemis } from '../../../src/api/database/index.js';
-import type { Themis } from '../../../src/index.js';
-import { Caller } from '../../../src/network/frames/index.js';
-import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
-import { DirectLink } from '../../../src/network/session/store-client/store-link.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
-import type { PublicStore } from '../../../src/store/contract/index.js';
-import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
-import * as fc from '../../fixtures/properties.js';
-import { virtualTimers } from '../../fixtures/virtual-runtime.js';
-import { shards, spreadKeys } from '../../promises/keys.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
-import { serveCluster } from '../../worlds/served-cluster.js';
+import { opened, RemoteThemis } from '../../../src/api/database/index.ts';
+import type { Themis } from '../../../src/index.ts';
+import { Caller } from '../../../src/network/frames/index.ts';
+import { RemoteStore, serveStore } from '../../../src/network/session/index.ts';
+import { DirectLink } from '../../../src/network/session/store-client/store-link.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.ts';
+import type { PublicStore } from '../../../src/store/contract/index.ts';
+import { newMachine, onDevices, openOn } from '../../crash/memory-machine.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { virtualTimers } from '../../fixtures/virtual-runtime.ts';
+import { shards, spreadKeys } from '../../promises/keys.ts';
+import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.ts';
+import { serveCluster } from '../../worlds/served-cluster.ts';
 
 test.after(keepProcessAlive());
 

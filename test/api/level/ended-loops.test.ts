@@ -1,8 +1,8 @@
 /** Each kind of iterator closes when its loop ends before the first item, as a cancelled stream's does. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openMemory, Themis } from '../../../src/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { openMemory, Themis } from '../../../src/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 interface Scan extends AsyncIterable<unknown> {
   next(): Promise<unknown>;

@@ -2,17 +2,17 @@
 import { AbstractLevel } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defineLevelMethods } from '../../../src/api/level/index.js';
-import { StoreCalls, storeCalls } from '../../../src/api/level/store-calls.js';
-import { nodeClock } from '../../../src/runtime/io/index.js';
-import { unmeasured } from '../../../src/runtime/slo/index.js';
+import { defineLevelMethods } from '../../../src/api/level/index.ts';
+import { StoreCalls, storeCalls } from '../../../src/api/level/store-calls.ts';
+import { nodeClock } from '../../../src/runtime/io/index.ts';
+import { unmeasured } from '../../../src/runtime/slo/index.ts';
 import {
   BlobReference,
   type StoreCursor,
   type StoredValue,
-} from '../../../src/storage/state/index.js';
-import type { PublicStore } from '../../../src/store/contract/index.js';
-import { lastingPins } from '../database/lasting-pins.js';
+} from '../../../src/storage/state/index.ts';
+import type { PublicStore } from '../../../src/store/contract/index.ts';
+import { lastingPins } from '../database/lasting-pins.ts';
 
 const both = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 

@@ -2,11 +2,11 @@
 import { AbstractIterator, AbstractKeyIterator } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
-import { findWrongKeys, type KeyEvent } from '../../../src/tools/checker/index.js';
-import { testAddon } from '../../fixtures/addon.js';
-import * as fc from '../../fixtures/properties.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../src/index.ts';
+import { findWrongKeys, type KeyEvent } from '../../../src/tools/checker/index.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 type Scan = ReturnType<Themis['iterator']>;
 

@@ -1,10 +1,10 @@
 /** A transaction or a conditional write that never ends does not keep its database open. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RunningCalls } from '../../../src/api/level/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { drainStalledMs, OrderedWrites } from '../../../src/store/writes/ordered-writes.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { RunningCalls } from '../../../src/api/level/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { drainStalledMs, OrderedWrites } from '../../../src/store/writes/ordered-writes.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 test('a callback that waits for the close delays it by closeStalledMs', async () => {
   const clock = new ManualClock();

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, Themis } from '../../../src/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, Themis } from '../../../src/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const small = { segmentBytes: 1 << 20 };
 const asBuffers = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;

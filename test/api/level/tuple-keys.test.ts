@@ -7,8 +7,8 @@ import {
   encodeTuple,
   parseTupleKey,
   tupleKeyText,
-} from '../../../src/api/level/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/api/level/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const bigints = fc.oneof(fc.bigInt(), fc.bigInt(-300n, 300n), fc.bigInt(-(2n ** 73n), 2n ** 73n));
 const dates = fc.date({ noInvalidDate: true });

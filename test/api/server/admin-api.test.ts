@@ -8,15 +8,15 @@ import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../../src/api/client/index.js';
-import type { Schema } from '../../../src/api/server/admin-api/schemas.js';
-import { adminApis, nodePages, startNode } from '../../../src/api/server/index.js';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { serveHttpPages } from '../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
-import { onSockets } from '../../worlds/nodes.js';
+import { connect } from '../../../src/api/client/index.ts';
+import type { Schema } from '../../../src/api/server/admin-api/schemas.ts';
+import { adminApis, nodePages, startNode } from '../../../src/api/server/index.ts';
+import type { RunningNode } from '../../../src/cluster/member/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { serveHttpPages } from '../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
+import { onSockets } from '../../worlds/nodes.ts';
 
 interface Asked {
   readonly body?: string;

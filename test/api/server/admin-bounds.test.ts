@@ -3,12 +3,12 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { AdminApi, type AdminCaller } from '../../../src/api/server/admin-api/admin-api.js';
-import type { AuditEntry } from '../../../src/network/security/index.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { EventLog } from '../../../src/runtime/events/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
+import { AdminApi, type AdminCaller } from '../../../src/api/server/admin-api/admin-api.ts';
+import type { AuditEntry } from '../../../src/network/security/index.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../src/runtime/events/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
 
 function apiFor(caller: AdminCaller) {
   const clock = { nowMs: 0, wallMs: () => 0, monotonicMs: () => clock.nowMs };

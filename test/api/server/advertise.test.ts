@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { refuseTakenAddress } from '../../../src/cluster/member/start/peer-probes.js';
-import { connect, type NodeOptions, startNode } from '../../../src/index.js';
+import { refuseTakenAddress } from '../../../src/cluster/member/start/peer-probes.ts';
+import { connect, type NodeOptions, startNode } from '../../../src/index.ts';
 import {
   foundingTopology,
   type NodeMembership,
   type NodeRecord,
-} from '../../../src/protocols/metadata/index.js';
-import { codeOf, hostPortOf, messageOf, must } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { until } from '../../promises/trial.js';
-import { NodeWorld } from '../../worlds/nodes.js';
-import { freeAddresses } from './free-ports.js';
+} from '../../../src/protocols/metadata/index.ts';
+import { codeOf, hostPortOf, messageOf, must } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../promises/trial.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
+import { freeAddresses } from './free-ports.ts';
 
 test('nodes behind forwarded ports found a cluster, which lists those ports', async () => {
   const listens: string[] = [];

@@ -1,15 +1,15 @@
 /** What etcd is told about a node, and when. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { announcedNode } from '../../../src/api/server/announce-node.js';
-import type { NodeStatus } from '../../../src/cluster/member/index.js';
-import { etcdAddressOf } from '../../../src/network/discovery/index.js';
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { backgroundFilesOver } from '../../../src/runtime/io/index.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { VirtualTime } from '../../network/resilience/virtual-time.js';
-import { PlayedNode } from '../../tools/cli/node/played-node.js';
+import { announcedNode } from '../../../src/api/server/announce-node.ts';
+import type { NodeStatus } from '../../../src/cluster/member/index.ts';
+import { etcdAddressOf } from '../../../src/network/discovery/index.ts';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { backgroundFilesOver } from '../../../src/runtime/io/index.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { VirtualTime } from '../../network/resilience/virtual-time.ts';
+import { PlayedNode } from '../../tools/cli/node/played-node.ts';
 
 function announced() {
   const time = new VirtualTime();

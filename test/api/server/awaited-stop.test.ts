@@ -3,12 +3,12 @@
 import { spawn } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { finished } from '../../tools/cli/spawn-cli.js';
-import { freeAddresses } from './free-ports.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { finished } from '../../tools/cli/spawn-cli.ts';
+import { freeAddresses } from './free-ports.ts';
 
 const program = `
-  import { startNode } from '${new URL('../../../bundle/index.js', import.meta.url)}';
+  import { startNode } from '${new URL('../../../dist/bundle/index.js', import.meta.url)}';
   const node = await startNode({ ...JSON.parse(process.argv[1]), certificates: null });
   // Until it says what it waits for.
   while (node.checks().some(({ why }) => why === 'it is starting')) {

@@ -1,12 +1,12 @@
 /** A client of the nodes of a world, with a router of its own. */
 
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
-import type { KnownCluster } from '../../../src/network/rpc/index.js';
-import { featureLevel } from '../../../src/protocols/metadata/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import type { NodeWorld } from '../../worlds/nodes.js';
-import { clientOver } from '../client/client-over.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import type { RunningNode } from '../../../src/cluster/member/index.ts';
+import type { KnownCluster } from '../../../src/network/rpc/index.ts';
+import { featureLevel } from '../../../src/protocols/metadata/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import type { NodeWorld } from '../../worlds/nodes.ts';
+import { clientOver } from '../client/client-over.ts';
 
 export function descriptionBy(node: RunningNode): KnownCluster {
   const { clusterId, nodes, shards } = node.status();

@@ -4,14 +4,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../../src/api/client/index.js';
-import { startNode } from '../../../src/api/server/index.js';
-import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
-import { CertificateFolder } from '../../../src/network/security/index.js';
-import { codeOf, isThemisError } from '../../../src/runtime/base/index.js';
-import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { connect } from '../../../src/api/client/index.ts';
+import { startNode } from '../../../src/api/server/index.ts';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.ts';
+import { CertificateFolder } from '../../../src/network/security/index.ts';
+import { codeOf, isThemisError } from '../../../src/runtime/base/index.ts';
+import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const timers = nodeTimers();
 

@@ -1,14 +1,14 @@
 /** The bound of idempotency keys: they outlast a restart, and end after their time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { recordKeyOf, writeOnce } from '../../../src/api/server/idempotent-write.js';
-import { slotOf } from '../../../src/protocols/metadata/index.js';
-import { limits, validateOptions } from '../../../src/runtime/config/index.js';
-import { nodeClock } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { openStore } from '../../../src/store/core/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { recordKeyOf, writeOnce } from '../../../src/api/server/idempotent-write.ts';
+import { slotOf } from '../../../src/protocols/metadata/index.ts';
+import { limits, validateOptions } from '../../../src/runtime/config/index.ts';
+import { nodeClock } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { openStore } from '../../../src/store/core/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const ages = [
   ['recent', limits.idempotencyMs - 120_000, 'later'],

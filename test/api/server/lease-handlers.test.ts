@@ -2,13 +2,13 @@
 // real-time: gRPC clients call nodes over sockets
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../../src/index.js';
-import { LeaseServiceDefinition as service } from '../../../src/network/rpc/generated/themis/v1/lease.js';
-import { clusterOf, MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { until } from '../../promises/trial.js';
-import { onSockets } from '../../worlds/nodes.js';
+import { connect } from '../../../src/index.ts';
+import { LeaseServiceDefinition as service } from '../../../src/network/rpc/generated/themis/v1/lease.ts';
+import { clusterOf, MetadataClient, RpcClient } from '../../../src/network/rpc/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { until } from '../../promises/trial.ts';
+import { onSockets } from '../../worlds/nodes.ts';
 
 const { methods } = service;
 const inTime = { timeoutMs: 60_000 };

@@ -1,13 +1,13 @@
 /** A cluster of one node in this process, whose links a test configures. */
 import { rmSync } from 'node:fs';
-import { GrpcLinks, type GrpcLinksOptions } from '../../../src/api/server/grpc-links.js';
-import { type RunningNode, startNodeOn } from '../../../src/cluster/member/index.js';
-import { nodeMachine } from '../../../src/cluster/replica/index.js';
-import { EventLog } from '../../../src/runtime/events/index.js';
-import { backgroundFilesOver, loopBusyMs, nodeRuntime } from '../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { TestFolder } from '../../network/security/certificates.js';
-import { freeAddresses } from './free-ports.js';
+import { GrpcLinks, type GrpcLinksOptions } from '../../../src/api/server/grpc-links.ts';
+import { type RunningNode, startNodeOn } from '../../../src/cluster/member/index.ts';
+import { nodeMachine } from '../../../src/cluster/replica/index.ts';
+import { EventLog } from '../../../src/runtime/events/index.ts';
+import { backgroundFilesOver, loopBusyMs, nodeRuntime } from '../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { TestFolder } from '../../network/security/certificates.ts';
+import { freeAddresses } from './free-ports.ts';
 
 type Settings = Partial<GrpcLinksOptions> & { readonly shards: number };
 

@@ -1,9 +1,9 @@
 /** What a node answers to probes, by phase and checks; and metrics, whole and in part. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodePages } from '../../../src/api/server/index.js';
-import type { NodeCheck } from '../../../src/cluster/member/index.js';
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
+import { nodePages } from '../../../src/api/server/index.ts';
+import type { NodeCheck } from '../../../src/cluster/member/index.ts';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
 
 const serving: NodeCheck = { name: 'serving', isWell: true, why: '' };
 const draining: NodeCheck = { name: 'serving', isWell: false, why: 'it is draining' };

@@ -7,11 +7,11 @@ import { once } from 'node:events';
 import type { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, startNode } from '../../../src/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { processThreadKeeper } from '../../../src/runtime/pool/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { connect, startNode } from '../../../src/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { processThreadKeeper } from '../../../src/runtime/pool/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 /** The log's and the state's. */
 const residentThreads = 2;

@@ -6,14 +6,14 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../../src/api/client/index.js';
-import { RpcClient } from '../../../src/network/rpc/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { checkHealth } from '../../network/rpc/rpc-fixture.js';
-import { testLinux } from '../../runner/skip.js';
-import { program } from '../../tools/cli/spawn-cli.js';
-import { freeAddresses } from './free-ports.js';
+import { connect } from '../../../src/api/client/index.ts';
+import { RpcClient } from '../../../src/network/rpc/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { checkHealth } from '../../network/rpc/rpc-fixture.ts';
+import { testLinux } from '../../runner/skip.ts';
+import { program } from '../../tools/cli/spawn-cli.ts';
+import { freeAddresses } from './free-ports.ts';
 
 const limit = 256;
 

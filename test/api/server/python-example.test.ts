@@ -7,11 +7,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
-import { onSockets } from '../../worlds/nodes.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf } from '../../runner/skip.ts';
+import { onSockets } from '../../worlds/nodes.ts';
 
-const root = fileURLToPath(new URL('../../../..', import.meta.url));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 /** Debian's packages are installed for this one. */
 const python = '/usr/bin/python3';
 const plugin = '/usr/bin/grpc_python_plugin';

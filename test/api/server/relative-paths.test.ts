@@ -7,10 +7,10 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, type NodeOptions, open, restore, startNode, Themis } from '../../../src/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
+import { connect, type NodeOptions, open, restore, startNode, Themis } from '../../../src/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
 
 const before = process.cwd();
 // The sign ends a parameter of etcd.

@@ -3,17 +3,17 @@
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, type Themis } from '../../../src/index.js';
-import { ErrorInfo } from '../../../src/network/rpc/generated/google/rpc/error_details.js';
-import { Status } from '../../../src/network/rpc/generated/google/rpc/status.js';
-import type { CommitOperation } from '../../../src/network/rpc/generated/themis/v1/common.js';
-import { LeaseServiceCommitRequest } from '../../../src/network/rpc/generated/themis/v1/lease.js';
+import { connect, type Themis } from '../../../src/index.ts';
+import { ErrorInfo } from '../../../src/network/rpc/generated/google/rpc/error_details.ts';
+import { Status } from '../../../src/network/rpc/generated/google/rpc/status.ts';
+import type { CommitOperation } from '../../../src/network/rpc/generated/themis/v1/common.ts';
+import { LeaseServiceCommitRequest } from '../../../src/network/rpc/generated/themis/v1/lease.ts';
 import {
   ShardingServiceCommitRequest,
   ShardingServiceCommitResponse,
-} from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { onSockets } from '../../worlds/nodes.js';
+} from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { onSockets } from '../../worlds/nodes.ts';
 
 const b = (text: string): Buffer => Buffer.from(text);
 const put = (key: string, value: string, ttlMs = 0): CommitOperation => ({

@@ -5,15 +5,15 @@ import * as assert from 'uvu/assert';
 import {
   HealthCheckResponse_ServingStatus,
   HealthDefinition,
-} from '../../../src/network/rpc/generated/grpc/health/v1/health.js';
-import * as sharding from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { TransactionServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/transaction.js';
-import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { until } from '../../promises/trial.js';
-import { onSockets } from '../../worlds/nodes.js';
+} from '../../../src/network/rpc/generated/grpc/health/v1/health.ts';
+import * as sharding from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { TransactionServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/transaction.ts';
+import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { until } from '../../promises/trial.ts';
+import { onSockets } from '../../worlds/nodes.ts';
 
 const service = sharding.ShardingServiceDefinition;
 const { methods } = service;

@@ -12,34 +12,34 @@ import { mock } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
-import { Answerer, Caller } from '../../../src/network/frames/index.js';
-import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.ts';
+import { Answerer, Caller } from '../../../src/network/frames/index.ts';
+import { ResourceLedger } from '../../../src/network/resilience/client-shares.ts';
 import {
   type ResourceName,
   sharedResources,
-} from '../../../src/network/resilience/shared-resources.js';
-import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
-import { dial } from '../../../src/network/rpc/client/dial.js';
-import { ClientTls } from '../../../src/network/rpc/credentials.js';
-import { LeaseServiceDefinition as leases } from '../../../src/network/rpc/generated/themis/v1/lease.js';
+} from '../../../src/network/resilience/shared-resources.ts';
+import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.ts';
+import { dial } from '../../../src/network/rpc/client/dial.ts';
+import { ClientTls } from '../../../src/network/rpc/credentials.ts';
+import { LeaseServiceDefinition as leases } from '../../../src/network/rpc/generated/themis/v1/lease.ts';
 import {
   GetRequest,
   ShardingServiceDefinition as sharding,
-} from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
-import { GrpcStream } from '../../../src/network/rpc/server/grpc-stream.js';
-import type { CertificateFolder } from '../../../src/network/security/index.js';
-import { methods } from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
-import { codeOf, KiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { nodeRuntime } from '../../../src/runtime/io/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { opening, record } from '../../network/rpc/records-by-hand.js';
-import { client, issueFor, TestFolder } from '../../network/security/certificates.js';
-import { until } from '../../promises/trial.js';
-import { withLinkedNode } from './linked-node.js';
+} from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { RpcClient, statusOf } from '../../../src/network/rpc/index.ts';
+import { GrpcStream } from '../../../src/network/rpc/server/grpc-stream.ts';
+import type { CertificateFolder } from '../../../src/network/security/index.ts';
+import { methods } from '../../../src/network/session/index.ts';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.ts';
+import { codeOf, KiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { nodeRuntime } from '../../../src/runtime/io/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { opening, record } from '../../network/rpc/records-by-hand.ts';
+import { client, issueFor, TestFolder } from '../../network/security/certificates.ts';
+import { until } from '../../promises/trial.ts';
+import { withLinkedNode } from './linked-node.ts';
 
 const runtime = nodeRuntime();
 const shard = 1;

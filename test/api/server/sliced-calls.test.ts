@@ -3,14 +3,14 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, type Themis } from '../../../src/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { nodeClock } from '../../../src/runtime/io/index.js';
-import { VersionedReader } from '../../../src/storage/state/index.js';
-import { Committer } from '../../../src/store/core/commit/committer.js';
-import { Store } from '../../../src/store/core/index.js';
-import { PinnedCursor } from '../../../src/store/scans/index.js';
-import { withLinkedNode } from './linked-node.js';
+import { connect, type Themis } from '../../../src/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { nodeClock } from '../../../src/runtime/io/index.ts';
+import { VersionedReader } from '../../../src/storage/state/index.ts';
+import { Committer } from '../../../src/store/core/commit/committer.ts';
+import { Store } from '../../../src/store/core/index.ts';
+import { PinnedCursor } from '../../../src/store/scans/index.ts';
+import { withLinkedNode } from './linked-node.ts';
 
 const keys = Array.from({ length: 6_000 }, (_, at) => `key:${String(at).padStart(4, '0')}`);
 const putsOf = (value: string) => keys.map((key) => ({ type: 'put', key, value }) as const);

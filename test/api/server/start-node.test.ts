@@ -3,12 +3,12 @@
 import { copyFileSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { RemoteNode } from '../../../src/network/session/index.js';
-import { codeOf, isThemisError, must } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeTimers } from '../../../src/runtime/io/index.js';
-import type { Backend } from '../../../src/store/core/backend/backend.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import type { RunningNode } from '../../../src/cluster/member/index.ts';
+import { RemoteNode } from '../../../src/network/session/index.ts';
+import { codeOf, isThemisError, must } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive, nodeTimers } from '../../../src/runtime/io/index.ts';
+import type { Backend } from '../../../src/store/core/backend/backend.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 /** Lets the event loop turn so often. */
 async function turns(count: number): Promise<void> {

@@ -2,11 +2,11 @@
 // real-time: gRPC clients call nodes over sockets
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import * as transaction from '../../../src/network/rpc/generated/themis/v1/transaction.js';
-import { RpcClient } from '../../../src/network/rpc/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { onSockets } from '../../worlds/nodes.js';
+import * as transaction from '../../../src/network/rpc/generated/themis/v1/transaction.ts';
+import { RpcClient } from '../../../src/network/rpc/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { onSockets } from '../../worlds/nodes.ts';
 
 const service = transaction.TransactionServiceDefinition;
 const { methods } = service;

@@ -1,12 +1,12 @@
 /** A gRPC watch of a quiet range gets positions that the log still has. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { watchAnswers } from '../../../src/api/server/watch-answers.js';
-import { WatchedLeaders } from '../../../src/api/server/watched-leaders.js';
-import { Deferred } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { CommitStream } from '../../../src/store/watch/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { watchAnswers } from '../../../src/api/server/watch-answers.ts';
+import { WatchedLeaders } from '../../../src/api/server/watched-leaders.ts';
+import { Deferred } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { CommitStream } from '../../../src/store/watch/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 const call = { signal: new AbortController().signal, reserve: () => null };
 const nextTick = () => new Promise((resolve) => setImmediate(resolve));

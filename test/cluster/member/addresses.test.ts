@@ -2,8 +2,8 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { clientOf } from '../../api/server/client-of.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { clientOf } from '../../api/server/client-of.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const key = Buffer.from('key');
 const at = (port: number): string => `127.0.0.1:${port}`;

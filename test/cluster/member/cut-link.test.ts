@@ -2,11 +2,11 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeProcess } from '../../../src/cluster/member/index.js';
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { pass } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import type { NodeProcess } from '../../../src/cluster/member/index.ts';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { pass } from '../../fixtures/virtual-runtime.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 /** Cuts the link between the leader of the only shard and a follower. Returns both. */
 async function cutAtLeader(world: NodeWorld, isOneWay: boolean) {

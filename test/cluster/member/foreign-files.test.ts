@@ -5,9 +5,9 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, startNode } from '../../../src/index.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, startNode } from '../../../src/index.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 test('a folder with a file events.log of others is refused', async () => {
   const directory = temporaryFolder();

@@ -2,11 +2,11 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { clientOver } from '../../api/client/client-over.js';
-import { descriptionBy } from '../../api/server/client-of.js';
-import { pass } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import type { RunningNode } from '../../../src/cluster/member/index.ts';
+import { clientOver } from '../../api/client/client-over.ts';
+import { descriptionBy } from '../../api/server/client-of.ts';
+import { pass } from '../../fixtures/virtual-runtime.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 /** Replicas of each node that vote, as the leaders have committed them. */
 function loads(world: NodeWorld): number[] {

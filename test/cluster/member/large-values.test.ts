@@ -5,12 +5,12 @@ import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeProcess } from '../../../src/cluster/member/index.js';
-import { ClusterValues } from '../../../src/cluster/replica/values/cluster-values.js';
-import { MiB, messageOf, must } from '../../../src/runtime/base/index.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { until } from '../../promises/trial.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import type { NodeProcess } from '../../../src/cluster/member/index.ts';
+import { ClusterValues } from '../../../src/cluster/replica/values/cluster-values.ts';
+import { MiB, messageOf, must } from '../../../src/runtime/base/index.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { until } from '../../promises/trial.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const key = Buffer.from('film');
 const value = Buffer.alloc(9 * MiB, 'frames');

@@ -5,11 +5,11 @@ import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { messageOf } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { messageOf } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const orders = 24;
 

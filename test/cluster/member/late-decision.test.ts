@@ -2,13 +2,13 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RemoteThemis, type Themis } from '../../../src/api/database/index.js';
-import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
-import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { pass, virtualClock } from '../../fixtures/virtual-runtime.js';
-import { protocols } from '../../promises/trial.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { RemoteThemis, type Themis } from '../../../src/api/database/index.ts';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.ts';
+import { Participant } from '../../../src/protocols/transaction/participant/participant.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { pass, virtualClock } from '../../fixtures/virtual-runtime.ts';
+import { protocols } from '../../promises/trial.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const keys = Array.from({ length: 12 }, (_, at) => `key ${at}`);
 const lateMs = 50;

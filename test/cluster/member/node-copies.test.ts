@@ -5,12 +5,12 @@
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { featureLevel } from '../../../src/protocols/metadata/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { ManualClock } from '../../doubles/index.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { featureLevel } from '../../../src/protocols/metadata/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { ManualClock } from '../../doubles/index.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 /** Lets another node know what this one says of itself, as they do once a second. */
 async function tell({ land, peers }: NodeWorld, from: number, to: number): Promise<void> {

@@ -1,8 +1,8 @@
 /** Options of a node that are refused, and what the refusal names. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type NodeOptions, validateNodeOptions } from '../../../src/cluster/member/index.js';
-import { isThemisError } from '../../../src/runtime/base/index.js';
+import { type NodeOptions, validateNodeOptions } from '../../../src/cluster/member/index.ts';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
 
 const sound: NodeOptions = {
   directory: './n1',

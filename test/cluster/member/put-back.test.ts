@@ -4,11 +4,11 @@
 import assert from 'node:assert/strict';
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
-import { RemoteThemis, storeOf, type Themis } from '../../../src/api/database/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { withLostRuns } from '../../fixtures/lost-runs.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { RemoteThemis, storeOf, type Themis } from '../../../src/api/database/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { withLostRuns } from '../../fixtures/lost-runs.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const nodes = [1, 2, 3];
 const keys = Array.from({ length: 16 }, (_, at) => `key${at}`);

@@ -2,8 +2,8 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { segmentBytesOf } from '../../../src/storage/wal/index.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { segmentBytesOf } from '../../../src/storage/wal/index.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const MiB = 2 ** 20;
 

@@ -2,16 +2,16 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { NodeEngine } from '../../../src/cluster/replica/index.js';
-import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
-import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.js';
-import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { isProbeKey } from '../../../src/storage/state/index.js';
-import type { CommitStream } from '../../../src/store/watch/index.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { virtualClock } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import { NodeEngine } from '../../../src/cluster/replica/index.ts';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.ts';
+import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.ts';
+import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { isProbeKey } from '../../../src/storage/state/index.ts';
+import type { CommitStream } from '../../../src/store/watch/index.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { virtualClock } from '../../fixtures/virtual-runtime.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 

@@ -5,23 +5,23 @@ import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } 
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { backUpStoppedNode, open } from '../../../src/api/database/index.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import { backUpStoppedNode, open } from '../../../src/api/database/index.ts';
 import {
   type NodeProcess,
   planRecovery,
   type RunningNode,
   recoverCluster,
-} from '../../../src/cluster/member/index.js';
-import { nodeMachine } from '../../../src/cluster/replica/index.js';
-import { connect, startNode } from '../../../src/index.js';
-import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.js';
-import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
-import { SystemError } from '../../../src/runtime/io/index.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { until } from '../../promises/trial.js';
-import { NodeWorld, onSockets } from '../../worlds/nodes.js';
+} from '../../../src/cluster/member/index.ts';
+import { nodeMachine } from '../../../src/cluster/replica/index.ts';
+import { connect, startNode } from '../../../src/index.ts';
+import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.ts';
+import { codeOf, MiB, must } from '../../../src/runtime/base/index.ts';
+import { SystemError } from '../../../src/runtime/io/index.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../promises/trial.ts';
+import { NodeWorld, onSockets } from '../../worlds/nodes.ts';
 
 const keys = Array.from({ length: 20 }, (_, at) => Buffer.from(`key${at}`));
 const { signal } = new AbortController();

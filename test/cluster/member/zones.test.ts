@@ -3,11 +3,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { featureLevel, nextPlacement } from '../../../src/protocols/metadata/index.js';
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import { clientOf } from '../../api/server/client-of.js';
-import { pass } from '../../fixtures/virtual-runtime.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { featureLevel, nextPlacement } from '../../../src/protocols/metadata/index.ts';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import { clientOf } from '../../api/server/client-of.ts';
+import { pass } from '../../fixtures/virtual-runtime.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 const nodes = [1, 2, 3, 4, 5];
 const keys = Array.from({ length: 16 }, (_, at) => Buffer.from(`film${at}`));

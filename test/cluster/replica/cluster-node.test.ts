@@ -13,17 +13,17 @@ import {
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.js';
-import { codeOf, MiB, messageOf } from '../../../src/runtime/base/index.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.ts';
+import { codeOf, MiB, messageOf } from '../../../src/runtime/base/index.ts';
 import {
   planMemory,
   type ThemisOptions,
   validateOptions,
-} from '../../../src/runtime/config/index.js';
-import { createClusterBackends } from '../../../src/store/core/backend/backend-node.js';
-import { rejoins } from '../../fixtures/state-repairs.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+} from '../../../src/runtime/config/index.ts';
+import { createClusterBackends } from '../../../src/store/core/backend/backend-node.ts';
+import { rejoins } from '../../fixtures/state-repairs.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 

@@ -1,12 +1,12 @@
 /** Whether logs as damage left them could elect a leader. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { canElect } from '../../../src/cluster/replica/election-rehearsal.js';
-import { blockOf, logStart, type RecoveredGroup } from '../../../src/protocols/consensus/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { firstGroup, firstMembership } from '../../../src/store/core/log/first-group.js';
-import { command } from '../../api/database/replica-world.js';
+import { canElect } from '../../../src/cluster/replica/election-rehearsal.ts';
+import { blockOf, logStart, type RecoveredGroup } from '../../../src/protocols/consensus/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { firstGroup, firstMembership } from '../../../src/store/core/log/first-group.ts';
+import { command } from '../../api/database/replica-world.ts';
 
 const names = [1, 2, 3].map((node) => ({ node, incarnation: 1 }));
 const first = blockOf(logStart, 70, [command('a')], kernel);

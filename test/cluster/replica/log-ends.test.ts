@@ -1,9 +1,9 @@
 /** Ends of logs that are written down at a close hold for that start of that node only. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { endsAfter, readLogEnds, writeLogEnds } from '../../../src/cluster/replica/log-ends.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
+import { endsAfter, readLogEnds, writeLogEnds } from '../../../src/cluster/replica/log-ends.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
 
 const start = { clusterId: new Uint8Array(16).fill(9), node: 2, incarnation: 3, boot: 70 };
 const otherId = new Uint8Array(16);

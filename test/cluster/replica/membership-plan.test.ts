@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { changesTo } from '../../../src/cluster/replica/membership-reconciler.js';
-import type { MemberName, Membership } from '../../../src/protocols/consensus/index.js';
-import { changeOf } from '../../../src/protocols/consensus/membership-change.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { firstMembership } from '../../../src/store/core/log/first-group.js';
-import * as fc from '../../fixtures/properties.js';
+import { changesTo } from '../../../src/cluster/replica/membership-reconciler.ts';
+import type { MemberName, Membership } from '../../../src/protocols/consensus/index.ts';
+import { changeOf } from '../../../src/protocols/consensus/membership-change.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { firstMembership } from '../../../src/store/core/log/first-group.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const everybody = { isReachable: () => true, isCaughtUp: () => true };
 

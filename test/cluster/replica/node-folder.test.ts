@@ -1,9 +1,9 @@
 /** What a node keeps of its cluster in its folder, also while its disk is full. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { NodeEngine, NodeFolder, type NodeMachine } from '../../../src/cluster/replica/index.js';
-import { foundingTopology, type NodeMembership } from '../../../src/protocols/metadata/index.js';
-import { codeOf, messageOf, must } from '../../../src/runtime/base/index.js';
+import { NodeEngine, NodeFolder, type NodeMachine } from '../../../src/cluster/replica/index.ts';
+import { foundingTopology, type NodeMembership } from '../../../src/protocols/metadata/index.ts';
+import { codeOf, messageOf, must } from '../../../src/runtime/base/index.ts';
 import {
   backgroundFilesOver,
   type FileSystem,
@@ -11,19 +11,19 @@ import {
   nodeClock,
   nodeTimers,
   seededRandom,
-} from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { Backend } from '../../../src/store/core/backend/backend.js';
-import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { firstRecord } from '../../../src/store/core/log/first-group.js';
+} from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import type { Backend } from '../../../src/store/core/backend/backend.ts';
+import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.ts';
+import { firstRecord } from '../../../src/store/core/log/first-group.ts';
 import {
   FaultyFileSystem,
   type FileOperation,
   ManualClock,
   MemoryFileSystem,
   MemoryStores,
-} from '../../doubles/index.js';
-import { clusterOptions } from '../../worlds/embedded.js';
+} from '../../doubles/index.ts';
+import { clusterOptions } from '../../worlds/embedded.ts';
 
 const membership: NodeMembership = {
   ...foundingTopology(['a:1', 'b:1', 'c:1'], 1),

@@ -6,7 +6,7 @@ import {
   endOf,
   forceGroup,
   repairedLog,
-} from '../../../src/cluster/replica/unsafe-recover.js';
+} from '../../../src/cluster/replica/unsafe-recover.ts';
 import {
   blockOf,
   decodeMembership,
@@ -14,14 +14,14 @@ import {
   JournalReplay,
   logStart,
   type RecoveredGroup,
-} from '../../../src/protocols/consensus/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
 import {
   firstGroup,
   firstMembership,
   firstRecord,
-} from '../../../src/store/core/log/first-group.js';
-import { command } from '../../api/database/replica-world.js';
+} from '../../../src/store/core/log/first-group.ts';
+import { command } from '../../api/database/replica-world.ts';
 
 const names = [1, 2, 3, 4, 5].map((node) => ({ node, incarnation: 1 }));
 

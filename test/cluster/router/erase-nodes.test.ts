@@ -1,15 +1,15 @@
 /** The steps that nodes get after each kind of answer, and the causes that the caller learns. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { eraseNodes } from '../../../src/cluster/router/index.js';
-import { codeOf, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeTimers } from '../../../src/runtime/io/index.js';
+import { eraseNodes } from '../../../src/cluster/router/index.ts';
+import { codeOf, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive, nodeTimers } from '../../../src/runtime/io/index.ts';
 import {
   type ErasureAnswer,
   type ErasureRequest,
   ErasureWaits,
   erasureSteps,
-} from '../../../src/store/contract/index.js';
+} from '../../../src/store/contract/index.ts';
 
 type Fault = Partial<ErasureAnswer> | ErrorCode;
 

@@ -1,9 +1,9 @@
 /** Nodes of one shard, without consensus: the log passes to whoever the test lets lead. */
 
-import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import type { SessionWrite, ShardService } from '../../../src/store/contract/shard-service.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import type { SessionWrite, ShardService } from '../../../src/store/contract/shard-service.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 /** Answers a write when the test says so. */
 interface Taken extends SessionWrite {

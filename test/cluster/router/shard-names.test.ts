@@ -1,10 +1,10 @@
 /** After a split, users still see the numbers of `themis shard list`. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { unfinishedAt } from '../../../src/cluster/router/routes/routed-commits.js';
-import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.js';
-import { shardNumber } from '../../../src/protocols/metadata/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { unfinishedAt } from '../../../src/cluster/router/routes/routed-commits.ts';
+import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.ts';
+import { shardNumber } from '../../../src/protocols/metadata/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 test('an error names the shard without its generation', () => {
   const leader = new ShardLeader({

@@ -1,12 +1,12 @@
 /** Unfinished transactions while a shard has no leader, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { unfinishedAt } from '../../../src/cluster/router/routes/routed-commits.js';
-import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.js';
-import { answerUnfinished } from '../../../src/network/session/questions/unfinished-of.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { VirtualTime } from '../../network/resilience/virtual-time.js';
+import { unfinishedAt } from '../../../src/cluster/router/routes/routed-commits.ts';
+import { ShardLeader } from '../../../src/cluster/router/routes/shard-leader.ts';
+import { answerUnfinished } from '../../../src/network/session/questions/unfinished-of.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { VirtualTime } from '../../network/resilience/virtual-time.ts';
 
 const part = { id: 't', number: 1, state: 'preparing', home: null, others: [], ageMs: 0 };
 

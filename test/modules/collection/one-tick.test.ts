@@ -1,12 +1,12 @@
 /** Pages and saves that take one tick keep the guarantees of scans and transactions. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type ThemisOptions, typed } from '../../../src/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { patient } from '../../promises/access.js';
-import { asAnother } from '../../promises/trial.js';
+import { open, type ThemisOptions, typed } from '../../../src/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { patient } from '../../promises/access.ts';
+import { asAnother } from '../../promises/trial.ts';
 
 const definition = {
   schema: typed<{ id: number; seat: number; note?: string }>(),

@@ -1,10 +1,10 @@
 /** Long jobs on a collection end in a bounded number of attempts while records expire or change. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodeTuple } from '../../../src/api/level/index.js';
-import { openMemory, type Themis, type Transaction } from '../../../src/index.js';
-import { CollectionLayout } from '../../../src/modules/collection/layout.js';
-import { asAnother, refused, times } from '../../promises/trial.js';
+import { encodeTuple } from '../../../src/api/level/index.ts';
+import { openMemory, type Themis, type Transaction } from '../../../src/index.ts';
+import { CollectionLayout } from '../../../src/modules/collection/layout.ts';
+import { asAnother, refused, times } from '../../promises/trial.ts';
 
 const records = 600;
 const key = ['id'] as const;

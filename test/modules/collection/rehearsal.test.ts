@@ -1,14 +1,14 @@
 /** The rehearsal within its memory, the bounds of a step, and drops that were interrupted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, openMemory, type Themis } from '../../../src/index.js';
-import { type ByteDatabase, readDefinition } from '../../../src/modules/collection/definition.js';
-import { bucketCount, FingerprintRound } from '../../../src/modules/collection/fingerprints.js';
-import { CollectionLayout } from '../../../src/modules/collection/layout.js';
-import { rehearse } from '../../../src/modules/collection/rehearsal.js';
-import { planUpgrade } from '../../../src/modules/collection/upgrade-plan.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { errorOf, refused, times, wrong } from '../../promises/trial.js';
+import { open, openMemory, type Themis } from '../../../src/index.ts';
+import { type ByteDatabase, readDefinition } from '../../../src/modules/collection/definition.ts';
+import { bucketCount, FingerprintRound } from '../../../src/modules/collection/fingerprints.ts';
+import { CollectionLayout } from '../../../src/modules/collection/layout.ts';
+import { rehearse } from '../../../src/modules/collection/rehearsal.ts';
+import { planUpgrade } from '../../../src/modules/collection/upgrade-plan.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { errorOf, refused, times, wrong } from '../../promises/trial.ts';
 
 const key = ['id'] as const;
 const MiB = 2 ** 20;

@@ -3,8 +3,8 @@ import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { z } from 'zod';
-import { openMemory, type StandardSchema, type ThemisError } from '../../../src/index.js';
-import { outputOfUpdate } from '../../../src/modules/collection/update-rule.js';
+import { openMemory, type StandardSchema, type ThemisError } from '../../../src/index.ts';
+import { outputOfUpdate } from '../../../src/modules/collection/update-rule.ts';
 
 const named = z.object({ name: z.string() });
 const fold = (name: string) => name.toLowerCase().replace('ö', 'o');

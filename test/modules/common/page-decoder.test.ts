@@ -3,8 +3,8 @@ import { deepStrictEqual } from 'node:assert';
 import { inspect } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { cborEncoding, PageDecoder, unusual } from '../../../src/modules/common/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { cborEncoding, PageDecoder, unusual } from '../../../src/modules/common/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 /** Decodes the values as one page. Returns how many of them the decoder has answered. */
 function compare(values: readonly Buffer[]): number {

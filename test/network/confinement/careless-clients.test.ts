@@ -3,16 +3,16 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { valuesInSlices } from '../../../src/cluster/replica/service/key-reads.js';
-import { ResourceLedger } from '../../../src/network/resilience/client-shares.js';
-import { ShardingServiceDefinition as sharding } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { TransactionServiceDefinition as transactions } from '../../../src/network/rpc/generated/themis/v1/transaction.js';
-import { methods } from '../../../src/network/session/index.js';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { sagaKeysStart } from '../../../src/storage/state/index.js';
-import { ReadBatch } from '../../../src/storage/state/read/read-batch.js';
-import { TwoApplications } from './two-applications.js';
+import { valuesInSlices } from '../../../src/cluster/replica/service/key-reads.ts';
+import { ResourceLedger } from '../../../src/network/resilience/client-shares.ts';
+import { ShardingServiceDefinition as sharding } from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { TransactionServiceDefinition as transactions } from '../../../src/network/rpc/generated/themis/v1/transaction.ts';
+import { methods } from '../../../src/network/session/index.ts';
+import { codeOf, MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { sagaKeysStart } from '../../../src/storage/state/index.ts';
+import { ReadBatch } from '../../../src/storage/state/read/read-batch.ts';
+import { TwoApplications } from './two-applications.ts';
 
 const cluster = new TwoApplications();
 const inTime = { timeoutMs: 60_000 };

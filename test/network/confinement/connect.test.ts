@@ -4,11 +4,11 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/index.js';
-import { isThemisError, type ThemisError } from '../../../src/runtime/base/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { TwoApplications } from './two-applications.js';
+import type { Themis } from '../../../src/index.ts';
+import { isThemisError, type ThemisError } from '../../../src/runtime/base/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { TwoApplications } from './two-applications.ts';
 
 const cluster = new TwoApplications();
 let admin: Themis;

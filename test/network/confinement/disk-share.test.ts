@@ -3,12 +3,12 @@
 import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { ShardingServiceDefinition as sharding } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
-import { identities, TwoApplications } from './two-applications.js';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { ShardingServiceDefinition as sharding } from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
+import { identities, TwoApplications } from './two-applications.ts';
 
 const cluster = new TwoApplications();
 const full = 'THEMIS_DISK_FULL';

@@ -1,9 +1,9 @@
 /** Bodies for any row of the table of calls: generated from its codecs, recorded, or mutated. */
 import { readFileSync } from 'node:fs';
-import type { NamedMethod } from '../../../src/network/session/calls/table.js';
-import { ByteReader, isThemisError } from '../../../src/runtime/base/index.js';
-import { type BodyWriter, bodyOf } from '../../../src/runtime/codec/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
+import type { NamedMethod } from '../../../src/network/session/calls/table.ts';
+import { ByteReader, isThemisError } from '../../../src/runtime/base/index.ts';
+import { type BodyWriter, bodyOf } from '../../../src/runtime/codec/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
 
 /** Values that the node knows, so that a call gets past its first check. */
 export interface KnownValues {
@@ -11,7 +11,7 @@ export interface KnownValues {
   readonly bytes: readonly Buffer[];
 }
 
-const wire = new URL('../../../../test/network/session/wire.txt', import.meta.url);
+const wire = new URL('../session/wire.txt', import.meta.url);
 const recorded = [...readFileSync(wire, 'utf8').matchAll(/^> (\d+) ?(\w*)$/gm)];
 
 const edges = [127, 128, 4_096, 65_537, 2 ** 31, 2 ** 32, Number.MAX_SAFE_INTEGER];

@@ -5,30 +5,30 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/index.js';
-import { type Caller, done } from '../../../src/network/frames/index.js';
-import { LeaseServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/lease.js';
-import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { TransactionServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/transaction.js';
-import { urisOf } from '../../../src/network/security/index.js';
-import { lastView } from '../../../src/network/session/calls/codecs.js';
+import type { Themis } from '../../../src/index.ts';
+import { type Caller, done } from '../../../src/network/frames/index.ts';
+import { LeaseServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/lease.ts';
+import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { TransactionServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/transaction.ts';
+import { urisOf } from '../../../src/network/security/index.ts';
+import { lastView } from '../../../src/network/session/calls/codecs.ts';
 import {
   confinementRules,
   methodOf,
   methods,
   targetsOf,
-} from '../../../src/network/session/calls/table.js';
-import { directoryKey } from '../../../src/protocols/metadata/index.js';
-import { type ProtocolName, receiptKey } from '../../../src/protocols/transaction/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { bodyReader } from '../../../src/runtime/codec/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { noListener } from '../../../src/runtime/io/index.js';
-import { BlobReference } from '../../../src/storage/state/index.js';
-import { commitsOf } from '../../../src/store/watch/index.js';
-import type { Step } from '../../../src/store/writes/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { identities, ownerOf, TwoApplications } from './two-applications.js';
+} from '../../../src/network/session/calls/table.ts';
+import { directoryKey } from '../../../src/protocols/metadata/index.ts';
+import { type ProtocolName, receiptKey } from '../../../src/protocols/transaction/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { bodyReader } from '../../../src/runtime/codec/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { noListener } from '../../../src/runtime/io/index.ts';
+import { BlobReference } from '../../../src/storage/state/index.ts';
+import { commitsOf } from '../../../src/store/watch/index.ts';
+import type { Step } from '../../../src/store/writes/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { identities, ownerOf, TwoApplications } from './two-applications.ts';
 
 const cluster = new TwoApplications();
 let admin: Themis;
@@ -54,7 +54,7 @@ const unrefused = new Set([
 
 test('every row has a rule, and refuses each recorded call that names data outside', async () => {
   const caller = await cluster.caller('shop');
-  const wire = new URL('../../../../test/network/session/wire.txt', import.meta.url);
+  const wire = new URL('../session/wire.txt', import.meta.url);
   const seen = new Set<string>();
   for (const [, number, hex = ''] of readFileSync(wire, 'utf8').matchAll(/^> (\d+) ?(\w*)$/gm)) {
     const method = must(methodOf(Number(number)), 'the call has a row');

@@ -2,22 +2,22 @@
 import { X509Certificate } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { authorizeConfined, rolesFor } from '../../../src/network/rpc/method-rights.js';
-import { IdentityMap } from '../../../src/network/security/identity-map.js';
+import { authorizeConfined, rolesFor } from '../../../src/network/rpc/method-rights.ts';
+import { IdentityMap } from '../../../src/network/security/identity-map.ts';
 import {
   Confinement,
   hasRight,
   identityIn,
   identityOf,
   urisOf,
-} from '../../../src/network/security/index.js';
+} from '../../../src/network/security/index.ts';
 import {
   confinedError,
   confinedReport,
-} from '../../../src/network/session/access/confined-answers.js';
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
-import { certificateWith, issueFor } from '../security/certificates.js';
-import { confined, identities } from './two-applications.js';
+} from '../../../src/network/session/access/confined-answers.ts';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { certificateWith, issueFor } from '../security/certificates.ts';
+import { confined, identities } from './two-applications.ts';
 
 const party = 'urn:themis:client:shop:web';
 const inShop = 'urn:themis:sublevel:shop:read';

@@ -3,17 +3,17 @@
 import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/index.js';
-import { type Caller, done } from '../../../src/network/frames/index.js';
-import { lastView } from '../../../src/network/session/calls/codecs.js';
-import { methodOf, methods, type NamedMethod } from '../../../src/network/session/calls/table.js';
-import { groupOf } from '../../../src/protocols/metadata/index.js';
-import { codeOf, messageOf, must, tryRead } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { testSeed } from '../../fixtures/test-seed.js';
-import { bodyFor, type KnownValues } from './generated-bodies.js';
-import { ownerOf, TwoApplications, type Who } from './two-applications.js';
+import type { Themis } from '../../../src/index.ts';
+import { type Caller, done } from '../../../src/network/frames/index.ts';
+import { lastView } from '../../../src/network/session/calls/codecs.ts';
+import { methodOf, methods, type NamedMethod } from '../../../src/network/session/calls/table.ts';
+import { groupOf } from '../../../src/protocols/metadata/index.ts';
+import { codeOf, messageOf, must, tryRead } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { testSeed } from '../../fixtures/test-seed.ts';
+import { bodyFor, type KnownValues } from './generated-bodies.ts';
+import { ownerOf, TwoApplications, type Who } from './two-applications.ts';
 
 const bodiesPerRow = 40;
 const waitMs = 30_000;

@@ -1,12 +1,12 @@
 /** A confined client's large value is staged only once the next leader can find its owner. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Confinement } from '../../../src/network/security/index.js';
-import { ConfinedCalls } from '../../../src/network/session/access/confined-calls.js';
-import { ConfinedOwners } from '../../../src/network/session/access/confined-owners.js';
-import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { VirtualTime } from '../resilience/virtual-time.js';
-import { identities } from './two-applications.js';
+import { Confinement } from '../../../src/network/security/index.ts';
+import { ConfinedCalls } from '../../../src/network/session/access/confined-calls.ts';
+import { ConfinedOwners } from '../../../src/network/session/access/confined-owners.ts';
+import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { VirtualTime } from '../resilience/virtual-time.ts';
+import { identities } from './two-applications.ts';
 
 const recordMs = 60_000;
 

@@ -1,27 +1,27 @@
 /** Three nodes with certificates, and clients of several identities, also without a router. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openChannels } from '../../../src/api/client/cluster-access.js';
-import { thisMachine } from '../../../src/api/client/open-client-store.js';
-import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { connect, type Themis } from '../../../src/index.js';
-import { Caller } from '../../../src/network/frames/index.js';
-import type { RpcChannel } from '../../../src/network/rpc/client/rpc-channel.js';
+import { openChannels } from '../../../src/api/client/cluster-access.ts';
+import { thisMachine } from '../../../src/api/client/open-client-store.ts';
+import type { RunningNode } from '../../../src/cluster/member/index.ts';
+import { connect, type Themis } from '../../../src/index.ts';
+import { Caller } from '../../../src/network/frames/index.ts';
+import type { RpcChannel } from '../../../src/network/rpc/client/rpc-channel.ts';
 import {
   type AuditEntry,
   type CertificateIdentity,
   Confinement,
   type Role,
-} from '../../../src/network/security/index.js';
-import { methods } from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
-import { readSlots, type SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { type FramePort, keepProcessAlive, noListener } from '../../../src/runtime/io/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { NodeWorld } from '../../worlds/nodes.js';
-import { authority, client, issueFor, node } from '../security/certificates.js';
+} from '../../../src/network/security/index.ts';
+import { methods } from '../../../src/network/session/index.ts';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.ts';
+import { readSlots, type SlotMap, slotOf } from '../../../src/protocols/metadata/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { type FramePort, keepProcessAlive, noListener } from '../../../src/runtime/io/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
+import { authority, client, issueFor, node } from '../security/certificates.ts';
 
 export function confined(name: string, sublevels: Record<string, Role[]>): CertificateIdentity {
   const entries = Object.entries(sublevels).map(([path, roles]) => [path, new Set(roles)] as const);

@@ -1,10 +1,10 @@
 /** Which peer each strategy takes, for peers that differ in speed, load and zone. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Balancer } from '../../../src/network/discovery/index.js';
-import { type BalancerName, balancerNames } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { ManualClock } from '../../doubles/index.js';
+import { Balancer } from '../../../src/network/discovery/index.ts';
+import { type BalancerName, balancerNames } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { ManualClock } from '../../doubles/index.ts';
 
 const endpoints = [
   { address: 'a', zone: 'east' },

@@ -1,12 +1,12 @@
 /** Endpoints that change, vanish and come back, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Discovery, lookUp } from '../../../src/network/discovery/discovery.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { BusyLoop } from '../resilience/busy-loop.js';
-import { VirtualTime } from '../resilience/virtual-time.js';
+import { Discovery, lookUp } from '../../../src/network/discovery/discovery.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { BusyLoop } from '../resilience/busy-loop.ts';
+import { VirtualTime } from '../resilience/virtual-time.ts';
 
 type Answer = readonly string[] | 'fails' | 'hangs';
 

@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Discovery, resolverOf } from '../../../src/network/discovery/index.js';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import type { JsonAccess } from '../../../src/runtime/io/sockets/json-calls.js';
-import { VirtualTime } from '../resilience/virtual-time.js';
+import { Discovery, resolverOf } from '../../../src/network/discovery/index.ts';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import type { JsonAccess } from '../../../src/runtime/io/sockets/json-calls.ts';
+import { VirtualTime } from '../resilience/virtual-time.ts';
 
 type MemberState = 'serves' | 'hangs' | 'is down' | 'is no etcd';
 

@@ -8,15 +8,15 @@ import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { EtcdGateway } from '../../../src/network/discovery/etcd-gateway.js';
+import { EtcdGateway } from '../../../src/network/discovery/etcd-gateway.ts';
 import {
   Discovery,
   EtcdAnnouncement,
   etcdAddressOf,
   resolverOf,
-} from '../../../src/network/discovery/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+} from '../../../src/network/discovery/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 import {
   keepProcessAlive,
   nodeBackgroundFiles,
@@ -26,11 +26,11 @@ import {
   seededRandom,
   systemNames,
   type Timers,
-} from '../../../src/runtime/io/index.js';
-import { freePorts } from '../../../src/tools/chaos/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
-import { authority, issueAuthority, issueFor, node } from '../security/certificates.js';
+} from '../../../src/runtime/io/index.ts';
+import { freePorts } from '../../../src/tools/chaos/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf } from '../../runner/skip.ts';
+import { authority, issueAuthority, issueFor, node } from '../security/certificates.ts';
 
 const calls = nodeJsonCalls();
 const timers = nodeTimers();

@@ -5,12 +5,12 @@ import {
   type ResolverDeps,
   resolverOf,
   waitForHost,
-} from '../../../src/network/discovery/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { backgroundFilesOver, nodeTimers } from '../../../src/runtime/io/index.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { VirtualTime } from '../resilience/virtual-time.js';
+} from '../../../src/network/discovery/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { backgroundFilesOver, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { VirtualTime } from '../resilience/virtual-time.ts';
 
 const texts: Readonly<Record<string, string>> = {
   '/nodes': '# all of them\n10.0.0.1:7101  zone-a\n\n[::1]:7101 # no zone\r\n',

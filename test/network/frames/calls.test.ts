@@ -1,14 +1,14 @@
 /** Calls over a connection: many at a time, in few frames, with bounds, and an end for each. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Answerer, Caller, Resources } from '../../../src/network/frames/index.js';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { bodyOf, bodyReader, retainable } from '../../../src/runtime/codec/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { type FramePort, memoryFramePorts } from '../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { BusyLoop } from '../resilience/busy-loop.js';
+import { Answerer, Caller, Resources } from '../../../src/network/frames/index.ts';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { bodyOf, bodyReader, retainable } from '../../../src/runtime/codec/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { type FramePort, memoryFramePorts } from '../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { BusyLoop } from '../resilience/busy-loop.ts';
 
 interface Line {
   readonly caller: Caller;

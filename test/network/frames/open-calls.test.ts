@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { OpenCalls } from '../../../src/network/frames/caller.js';
-import * as fc from '../../fixtures/properties.js';
+import { OpenCalls } from '../../../src/network/frames/caller.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('calls are found and listed, however long some stay and wherever numbers wrap', async () => {
   const steps = fc.array(fc.tuple(fc.nat(200), fc.nat(200), fc.nat(9)), { maxLength: 12 });

@@ -8,9 +8,9 @@ import {
   type CallOutcome,
   closedBreaker,
   settle,
-} from '../../../src/network/resilience/breaker.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/network/resilience/breaker.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 /** `+` and `-` are calls with that outcome, `?` one that shows nothing; numbers pass seconds. */
 function after(script: string, isLastResort = false): { state: BreakerState; admitted: string } {

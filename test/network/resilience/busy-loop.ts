@@ -1,5 +1,5 @@
 /** An event loop like Node's, in virtual time, whose process works in long slices. */
-import type { Clock, TimerHandle, Timers } from '../../../src/runtime/io/index.js';
+import type { Clock, TimerHandle, Timers } from '../../../src/runtime/io/index.ts';
 
 interface Due {
   atMs: number;

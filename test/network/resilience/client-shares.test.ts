@@ -5,16 +5,16 @@ import {
   type ClientShare,
   ClientShares,
   type ShareHolding,
-} from '../../../src/network/resilience/index.js';
+} from '../../../src/network/resilience/index.ts';
 import {
   type ResourceName,
   type SharedResource,
   sharedResources,
-} from '../../../src/network/resilience/shared-resources.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { SliceTurns } from '../../../src/runtime/io/index.js';
-import { VirtualTime } from './virtual-time.js';
+} from '../../../src/network/resilience/shared-resources.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { SliceTurns } from '../../../src/runtime/io/index.ts';
+import { VirtualTime } from './virtual-time.ts';
 
 function takeAll(share: ClientShare, name: ResourceName, amount: number): ShareHolding[] {
   for (const held: ShareHolding[] = []; ;) {

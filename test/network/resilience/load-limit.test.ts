@@ -1,10 +1,10 @@
 /** Callers of a peer that answers ten calls a millisecond, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CallPolicy, type LoadLimit } from '../../../src/network/resilience/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { VirtualTime } from './virtual-time.js';
+import { CallPolicy, type LoadLimit } from '../../../src/network/resilience/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import { VirtualTime } from './virtual-time.ts';
 
 const capacity = 10;
 const tripMs = 4;

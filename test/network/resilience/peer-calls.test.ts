@@ -2,18 +2,18 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { CallAttempt } from '../../../src/network/resilience/attempt.js';
+import type { CallAttempt } from '../../../src/network/resilience/attempt.ts';
 import {
   CallPolicy,
   Deadline,
   PeerCalls,
   type PeerChoice,
-} from '../../../src/network/resilience/index.js';
-import { type ErrorCode, isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { VirtualTime } from './virtual-time.js';
+} from '../../../src/network/resilience/index.ts';
+import { type ErrorCode, isThemisError, ThemisError } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { VirtualTime } from './virtual-time.ts';
 
 /** A peer answers after so many milliseconds, with an error if there is a code; `hang`: never. */
 type Behaviour = { readonly ms: number; readonly code?: ErrorCode } | 'hang';

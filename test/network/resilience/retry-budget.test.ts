@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RetryBudget } from '../../../src/network/resilience/call-policy.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { retryDelayMs, seededRandom } from '../../../src/runtime/io/index.js';
-import { ManualClock } from '../../doubles/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { RetryBudget } from '../../../src/network/resilience/call-policy.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { retryDelayMs, seededRandom } from '../../../src/runtime/io/index.ts';
+import { ManualClock } from '../../doubles/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('a quiet client has a reserve, a busy one a tenth of its calls', () => {
   for (const [calls, extras] of [

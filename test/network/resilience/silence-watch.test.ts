@@ -1,9 +1,9 @@
 /** When a silent leader's replicas are asked for another one. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type LoadLimit, SilenceWatch } from '../../../src/network/resilience/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { BusyLoop } from './busy-loop.js';
+import { type LoadLimit, SilenceWatch } from '../../../src/network/resilience/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { BusyLoop } from './busy-loop.ts';
 
 test('silence is reported every 100 ms for as long as an election takes, then rarely', () => {
   const clock = new ManualClock();

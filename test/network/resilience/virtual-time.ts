@@ -1,5 +1,5 @@
 /** A clock that tests move, and promises that settle on the way. */
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 export class VirtualTime {
   readonly clock = new ManualClock();

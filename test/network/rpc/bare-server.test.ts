@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { greeting, RecordReader, recordKinds } from '../../../src/network/rpc/bare/records.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { type FedSocket, fedListener, opening, record } from './records-by-hand.js';
-import { type FixtureOptions, startFixture } from './rpc-fixture.js';
+import { greeting, RecordReader, recordKinds } from '../../../src/network/rpc/bare/records.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { type FedSocket, fedListener, opening, record } from './records-by-hand.ts';
+import { type FixtureOptions, startFixture } from './rpc-fixture.ts';
 
 const { open, message, end, cancel, status, beat } = recordKinds;
 const request = record(message, Buffer.of(10, 1, 97));

@@ -1,14 +1,14 @@
 /** Time in which a client does not run is not the silence of its node. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CallAttempt, Deadline } from '../../../src/network/resilience/index.js';
-import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
-import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
-import { CheckedPort } from '../../../src/network/session/node-client/checked-port.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { BusyLoop } from '../resilience/busy-loop.js';
-import { FedSocket, record } from './records-by-hand.js';
+import { CallAttempt, Deadline } from '../../../src/network/resilience/index.ts';
+import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.ts';
+import { RpcClient, statusOf } from '../../../src/network/rpc/index.ts';
+import { CheckedPort } from '../../../src/network/session/node-client/checked-port.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { BusyLoop } from '../resilience/busy-loop.ts';
+import { FedSocket, record } from './records-by-hand.ts';
 
 const slicesMs = [600, 1_100, 1_600, 2_500, 12_000];
 const { beat, end, message, status } = recordKinds;

@@ -8,17 +8,17 @@ import {
   etcdAddressOf,
   readEtcdSecrets,
   resolverOf,
-} from '../../../src/network/discovery/index.js';
-import { RpcClient } from '../../../src/network/rpc/index.js';
+} from '../../../src/network/discovery/index.ts';
+import { RpcClient } from '../../../src/network/rpc/index.ts';
 import {
   CertificateFolder,
   type CertificateIdentity,
-} from '../../../src/network/security/index.js';
-import { codeOf, isThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { connectionBoundsOf, nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
-import { client, issueFor, node, TestFolder } from '../security/certificates.js';
-import { checkHealth, echoes, startFixture } from './rpc-fixture.js';
+} from '../../../src/network/security/index.ts';
+import { codeOf, isThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { connectionBoundsOf, nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { client, issueFor, node, TestFolder } from '../security/certificates.ts';
+import { checkHealth, echoes, startFixture } from './rpc-fixture.ts';
 
 const timers = nodeTimers();
 const timeoutMs = 10_000;

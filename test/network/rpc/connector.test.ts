@@ -3,13 +3,13 @@
 import { Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Connector } from '../../../src/network/rpc/client/connector.js';
-import { dial } from '../../../src/network/rpc/client/dial.js';
-import { RpcClient } from '../../../src/network/rpc/client/rpc-client.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { VirtualTime } from '../resilience/virtual-time.js';
-import { checkHealth } from './rpc-fixture.js';
+import { Connector } from '../../../src/network/rpc/client/connector.ts';
+import { dial } from '../../../src/network/rpc/client/dial.ts';
+import { RpcClient } from '../../../src/network/rpc/client/rpc-client.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { VirtualTime } from '../resilience/virtual-time.ts';
+import { checkHealth } from './rpc-fixture.ts';
 
 test('a dial that throws leaves no timer behind', () => {
   const { clock, timers } = new VirtualTime();

@@ -9,23 +9,23 @@ import { promisify } from 'node:util';
 import { Client, credentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { dial } from '../../../src/network/rpc/client/dial.js';
-import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
+import { dial } from '../../../src/network/rpc/client/dial.ts';
+import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
 import {
   clusterAt,
   metadataService,
   type RpcChannel,
   RpcClient,
-} from '../../../src/network/rpc/index.js';
-import { PeerStream } from '../../../src/network/rpc/network/grpc-network.js';
+} from '../../../src/network/rpc/index.ts';
+import { PeerStream } from '../../../src/network/rpc/network/grpc-network.ts';
 import type {
   CertificateFolder,
   CertificateIdentity,
-} from '../../../src/network/security/index.js';
-import { bufferOf, codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+} from '../../../src/network/security/index.ts';
+import { bufferOf, codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 import {
   authority,
   client,
@@ -35,14 +35,14 @@ import {
   node,
   nowMs,
   TestFolder,
-} from '../security/certificates.js';
+} from '../security/certificates.ts';
 import {
   consensusMethods,
   echoes,
   type Fixture,
   type FixtureOptions,
   startFixture,
-} from './rpc-fixture.js';
+} from './rpc-fixture.ts';
 
 type Certificates = ConstructorParameters<typeof RpcClient>[0]['certificates'];
 

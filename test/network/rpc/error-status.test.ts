@@ -1,12 +1,12 @@
 /** The hints of a fault survive wrapping, a thread's border and both forms of the wire. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readError, writeError } from '../../../src/network/frames/message.js';
-import { errorOf, statusOf } from '../../../src/network/rpc/error-status.js';
-import { faultHints, ThemisError } from '../../../src/runtime/base/index.js';
-import { BodyWriter, bodyReader } from '../../../src/runtime/codec/index.js';
-import { SystemError } from '../../../src/runtime/io/index.js';
-import { failure, outcomeValue } from '../../../src/runtime/pool/index.js';
+import { readError, writeError } from '../../../src/network/frames/message.ts';
+import { errorOf, statusOf } from '../../../src/network/rpc/error-status.ts';
+import { faultHints, ThemisError } from '../../../src/runtime/base/index.ts';
+import { BodyWriter, bodyReader } from '../../../src/runtime/codec/index.ts';
+import { SystemError } from '../../../src/runtime/io/index.ts';
+import { failure, outcomeValue } from '../../../src/runtime/pool/index.ts';
 
 const crossings: Record<string, (error: unknown) => unknown> = {
   'a wrapper': (error) => new ThemisError('THEMIS_UNAVAILABLE', 'wrapped', error, { leader: 1 }),

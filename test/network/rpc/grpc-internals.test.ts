@@ -3,7 +3,7 @@ import { createServer } from 'node:http2';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { http2ServerOf } from '../../../src/network/rpc/server/grpc-carrier.js';
+import { http2ServerOf } from '../../../src/network/rpc/server/grpc-carrier.ts';
 
 test('an injector has an HTTP/2 server in `http2Servers`, with one listener for streams', () => {
   const server = new Server({ 'grpc.enable_channelz': 0 });

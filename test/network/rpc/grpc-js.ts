@@ -5,16 +5,16 @@ import {
   type MethodDefinition,
   type ServiceError,
 } from '@grpc/grpc-js';
-import { decodeBytesMessage, encodeBytesMessage } from '../../../src/network/rpc/bytes-message.js';
-import { errorOf } from '../../../src/network/rpc/error-status.js';
+import { decodeBytesMessage, encodeBytesMessage } from '../../../src/network/rpc/bytes-message.ts';
+import { errorOf } from '../../../src/network/rpc/error-status.ts';
 import {
   GetRequest,
   GetResponse,
   ScanRequest,
   ScanResponse,
   ShardingServiceDefinition,
-} from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { must } from '../../../src/runtime/base/index.js';
+} from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { must } from '../../../src/runtime/base/index.ts';
 
 type Call = MethodDefinition<Buffer, Buffer>;
 

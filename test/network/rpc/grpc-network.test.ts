@@ -1,9 +1,9 @@
 /** Packets between nodes over real sockets: order, lost connections, urgent packets. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GrpcNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.js';
-import type { NodeStart } from '../../../src/protocols/metadata/index.js';
-import { nodeClock, nodeTimers, type Transport } from '../../../src/runtime/io/index.js';
+import { GrpcNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.ts';
+import type { NodeStart } from '../../../src/protocols/metadata/index.ts';
+import { nodeClock, nodeTimers, type Transport } from '../../../src/runtime/io/index.ts';
 
 const clock = nodeClock();
 const timers = nodeTimers();

@@ -2,24 +2,24 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { CallFailure } from '../../../src/network/frames/index.js';
+import type { CallFailure } from '../../../src/network/frames/index.ts';
 import {
   ServerReflectionDefinition,
   ServerReflectionRequest,
   ServerReflectionResponse,
-} from '../../../src/network/rpc/generated/grpc/reflection/v1/reflection.js';
-import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
+} from '../../../src/network/rpc/generated/grpc/reflection/v1/reflection.ts';
+import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
 import {
   callMetrics,
   failureLog,
   reflectionService,
   shardingService,
-} from '../../../src/network/rpc/index.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { ManualClock } from '../../doubles/index.js';
-import { mapHandlers, startFixture } from './rpc-fixture.js';
+} from '../../../src/network/rpc/index.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import { ManualClock } from '../../doubles/index.ts';
+import { mapHandlers, startFixture } from './rpc-fixture.ts';
 
 const { methods } = ShardingServiceDefinition;
 const timeoutMs = 10_000;

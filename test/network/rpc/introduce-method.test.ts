@@ -1,10 +1,10 @@
 /** Introductions have the bytes of metadata.proto, and those with one directory share it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { IntroduceRequest } from '../../../src/network/rpc/generated/themis/v1/metadata.js';
-import { introduceMethod } from '../../../src/network/rpc/services/introduce-method.js';
-import { membershipOf } from '../../../src/network/rpc/services/membership-messages.js';
-import { foundingTopology, type Introduction } from '../../../src/protocols/metadata/index.js';
+import { IntroduceRequest } from '../../../src/network/rpc/generated/themis/v1/metadata.ts';
+import { introduceMethod } from '../../../src/network/rpc/services/introduce-method.ts';
+import { membershipOf } from '../../../src/network/rpc/services/membership-messages.ts';
+import { foundingTopology, type Introduction } from '../../../src/protocols/metadata/index.ts';
 
 const { encode, decode } = introduceMethod.requestType;
 

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RpcClient } from '../../../src/network/rpc/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { client, issueFor, TestFolder } from '../security/certificates.js';
-import { echoes, startFixture } from './rpc-fixture.js';
+import { RpcClient } from '../../../src/network/rpc/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { client, issueFor, TestFolder } from '../security/certificates.ts';
+import { echoes, startFixture } from './rpc-fixture.ts';
 
 const stepMs = 250;
 const text = 'a'.repeat(16_000);

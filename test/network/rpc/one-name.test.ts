@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RpcClient } from '../../../src/network/rpc/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { VirtualTime } from '../resilience/virtual-time.js';
-import { checkHealth } from './rpc-fixture.js';
+import { RpcClient } from '../../../src/network/rpc/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { VirtualTime } from '../resilience/virtual-time.ts';
+import { checkHealth } from './rpc-fixture.ts';
 
 const records = [
   { address: '127.0.0.1', family: 4 },

@@ -5,9 +5,9 @@ import {
   RecordReader,
   recordKinds,
   statusOfBody,
-} from '../../../src/network/rpc/bare/records.js';
-import { errorOf } from '../../../src/network/rpc/error-status.js';
-import type { ByteSocket, ServeBytes } from '../../../src/runtime/io/index.js';
+} from '../../../src/network/rpc/bare/records.ts';
+import { errorOf } from '../../../src/network/rpc/error-status.ts';
+import type { ByteSocket, ServeBytes } from '../../../src/runtime/io/index.ts';
 
 /** With kind 0 or 1 it is a message of gRPC, plain or compressed. */
 export function record(kind: number, body: Uint8Array = Buffer.of(), length = body.length): Buffer {

@@ -1,10 +1,10 @@
 /** Links between nodes move to new certificates, so the removal of the old CA cuts none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GrpcNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.js';
-import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { authority, issueAuthority, issueFor, node, TestFolder } from '../security/certificates.js';
+import { GrpcNetwork, RpcClient, RpcServer } from '../../../src/network/rpc/index.ts';
+import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { authority, issueAuthority, issueFor, node, TestFolder } from '../security/certificates.ts';
 
 const next = issueAuthority({ name: 'Next CA' });
 const both = authority.certificate + next.certificate;

@@ -5,23 +5,23 @@ import type { AddressInfo } from 'node:net';
 import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { dial } from '../../../src/network/rpc/client/dial.js';
+import { dial } from '../../../src/network/rpc/client/dial.ts';
 import {
   ClientTls,
   certifiedPeer,
   followCertificates,
   serverTls,
-} from '../../../src/network/rpc/credentials.js';
-import { RpcClient } from '../../../src/network/rpc/index.js';
-import { ResumedChains } from '../../../src/network/rpc/resumed-chains.js';
+} from '../../../src/network/rpc/credentials.ts';
+import { RpcClient } from '../../../src/network/rpc/index.ts';
+import { ResumedChains } from '../../../src/network/rpc/resumed-chains.ts';
 import type {
   CertificateFolder,
   CertificateIdentity,
-} from '../../../src/network/security/index.js';
-import { messageOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
-import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
+} from '../../../src/network/security/index.ts';
+import { messageOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
+import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.ts';
 import {
   authority,
   client,
@@ -31,8 +31,8 @@ import {
   node,
   nowMs,
   TestFolder,
-} from '../security/certificates.js';
-import { echoes, startFixture } from './rpc-fixture.js';
+} from '../security/certificates.ts';
+import { echoes, startFixture } from './rpc-fixture.ts';
 
 const web = client('web', 'read');
 const welcome = 'client web of shop';

@@ -1,6 +1,6 @@
 /** A server over a Map on a real socket of the loopback interface, and channels to it. */
 
-import { HealthDefinition } from '../../../src/network/rpc/generated/grpc/health/v1/health.js';
+import { HealthDefinition } from '../../../src/network/rpc/generated/grpc/health/v1/health.ts';
 import {
   GrpcNetwork,
   healthService,
@@ -10,11 +10,11 @@ import {
   ServingStatus,
   type ShardingHandlers,
   shardingService,
-} from '../../../src/network/rpc/index.js';
-import type { Interceptor } from '../../../src/network/rpc/server/call-runner.js';
-import type { Method } from '../../../src/network/rpc/server/method.js';
-import type { CertificateFolder } from '../../../src/network/security/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
+} from '../../../src/network/rpc/index.ts';
+import type { Interceptor } from '../../../src/network/rpc/server/call-runner.ts';
+import type { Method } from '../../../src/network/rpc/server/method.ts';
+import type { CertificateFolder } from '../../../src/network/security/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
 import {
   type Clock,
   type ConnectionBounds,
@@ -23,7 +23,7 @@ import {
   nodeTimers,
   type ServeBytes,
   type Timers,
-} from '../../../src/runtime/io/index.js';
+} from '../../../src/runtime/io/index.ts';
 
 export interface Fixture {
   readonly server: RpcServer;

@@ -6,20 +6,20 @@ import { createServer as createTlsServer } from 'node:tls';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { greeting } from '../../../src/network/rpc/bare/records.js';
+import { greeting } from '../../../src/network/rpc/bare/records.ts';
 import {
   HealthCheckResponse_ServingStatus,
   HealthDefinition,
-} from '../../../src/network/rpc/generated/grpc/health/v1/health.js';
-import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
-import { RpcClient } from '../../../src/network/rpc/index.js';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { type FramePort, nodeTimers } from '../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { issueFor, node, TestFolder } from '../security/certificates.js';
-import { GrpcJsClient } from './grpc-js.js';
-import { checkHealth, startFixture } from './rpc-fixture.js';
+} from '../../../src/network/rpc/generated/grpc/health/v1/health.ts';
+import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.ts';
+import { RpcClient } from '../../../src/network/rpc/index.ts';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { type FramePort, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { issueFor, node, TestFolder } from '../security/certificates.ts';
+import { GrpcJsClient } from './grpc-js.ts';
+import { checkHealth, startFixture } from './rpc-fixture.ts';
 
 const service = ShardingServiceDefinition;
 const { methods } = service;

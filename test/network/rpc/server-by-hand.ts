@@ -1,8 +1,8 @@
 /** A server whose bytes a test writes itself, and a channel to it. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.js';
-import type { Timers } from '../../../src/runtime/io/index.js';
+import { type RpcChannel, RpcClient } from '../../../src/network/rpc/index.ts';
+import type { Timers } from '../../../src/runtime/io/index.ts';
 
 export interface Served {
   readonly channel: RpcChannel;

@@ -1,13 +1,13 @@
 /** Questions of clients, commands and joining nodes over links with a long round trip. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isSilence } from '../../../src/api/client/node-finder.js';
-import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
-import { MetadataClient, RpcClient, statusOf } from '../../../src/network/rpc/index.js';
-import { askReports, type RemoteNode } from '../../../src/network/session/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { VirtualTime } from '../resilience/virtual-time.js';
-import { FedSocket, record } from './records-by-hand.js';
+import { isSilence } from '../../../src/api/client/node-finder.ts';
+import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.ts';
+import { MetadataClient, RpcClient, statusOf } from '../../../src/network/rpc/index.ts';
+import { askReports, type RemoteNode } from '../../../src/network/session/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { VirtualTime } from '../resilience/virtual-time.ts';
+import { FedSocket, record } from './records-by-hand.ts';
 
 const answer = [record(recordKinds.message), record(recordKinds.status, Buffer.of(0))];
 

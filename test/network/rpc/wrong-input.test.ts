@@ -4,11 +4,11 @@ import { connect as connectHttp2 } from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Status } from '../../../src/network/rpc/generated/google/rpc/status.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { record } from './records-by-hand.js';
-import { consensusMethods, type Fixture, startFixture } from './rpc-fixture.js';
+import { Status } from '../../../src/network/rpc/generated/google/rpc/status.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { record } from './records-by-hand.ts';
+import { consensusMethods, type Fixture, startFixture } from './rpc-fixture.ts';
 
 const put = '/themis.v1.ShardingService/Put';
 

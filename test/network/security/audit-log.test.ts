@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { auditing } from '../../../src/network/rpc/index.js';
-import type { ServerCall } from '../../../src/network/rpc/server/server-call.js';
-import { statusCodes } from '../../../src/network/rpc/status-codes.js';
-import { type AuditEntry, AuditLog } from '../../../src/network/security/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { backgroundFilesOver, SystemError } from '../../../src/runtime/io/index.js';
-import { ManualClock, MemoryFileSystem } from '../../doubles/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { nowMs } from './certificates.js';
+import { auditing } from '../../../src/network/rpc/index.ts';
+import type { ServerCall } from '../../../src/network/rpc/server/server-call.ts';
+import { statusCodes } from '../../../src/network/rpc/status-codes.ts';
+import { type AuditEntry, AuditLog } from '../../../src/network/security/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { backgroundFilesOver, SystemError } from '../../../src/runtime/io/index.ts';
+import { ManualClock, MemoryFileSystem } from '../../doubles/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { nowMs } from './certificates.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const entry: AuditEntry = { who: 'client a of b', from: '[::1]:1', what: 'store/x', outcome: 'OK' };

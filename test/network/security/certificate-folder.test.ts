@@ -6,11 +6,11 @@ import * as assert from 'uvu/assert';
 import type {
   CertificateFolder,
   CertificateIdentity,
-} from '../../../src/network/security/index.js';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { backgroundFilesOver } from '../../../src/runtime/io/index.js';
-import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
+} from '../../../src/network/security/index.ts';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { backgroundFilesOver } from '../../../src/runtime/io/index.ts';
+import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.ts';
 import {
   authority,
   certificateWith,
@@ -21,7 +21,7 @@ import {
   node,
   nowMs,
   TestFolder,
-} from './certificates.js';
+} from './certificates.ts';
 
 const other = issueFor(node(1));
 const stranger = issueFor(node(1), {}, issueAuthority());

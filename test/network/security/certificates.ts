@@ -5,15 +5,15 @@ import {
   type CertificateIdentity,
   type Role,
   urisOf,
-} from '../../../src/network/security/index.js';
-import { backgroundFilesOver, nodeClock } from '../../../src/runtime/io/index.js';
+} from '../../../src/network/security/index.ts';
+import { backgroundFilesOver, nodeClock } from '../../../src/runtime/io/index.ts';
 import {
   type CertificateRequest,
   type Issued,
   issueCertificate,
-} from '../../../src/tools/cli/cert/issue-certificate.js';
-import { writeText } from '../../../src/tools/cli/object/target-file.js';
-import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.js';
+} from '../../../src/tools/cli/cert/issue-certificate.ts';
+import { writeText } from '../../../src/tools/cli/object/target-file.ts';
+import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.ts';
 
 export const dayMs = 24 * 60 * 60 * 1000;
 /** The machine's time: TLS knows no other. */

@@ -2,9 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isExpiring } from '../../../src/network/security/expiry-findings.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { client, dayMs, issueFor, node, nowMs, TestFolder } from './certificates.js';
+import { isExpiring } from '../../../src/network/security/expiry-findings.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { client, dayMs, issueFor, node, nowMs, TestFolder } from './certificates.ts';
 
 const hourMs = dayMs / 24;
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { rightOf } from '../../../src/network/rpc/method-rights.js';
+import { rightOf } from '../../../src/network/rpc/method-rights.ts';
 import {
   type CertificateIdentity,
   hasRight,
@@ -13,10 +13,10 @@ import {
   identityText,
   type Right,
   roles,
-} from '../../../src/network/security/index.js';
-import { methods } from '../../../src/network/session/calls/table.js';
-import * as fc from '../../fixtures/properties.js';
-import { certificateWith, issueFor, node } from './certificates.js';
+} from '../../../src/network/security/index.ts';
+import { methods } from '../../../src/network/session/calls/table.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { certificateWith, issueFor, node } from './certificates.ts';
 
 function mayCall(identity: CertificateIdentity, method: string, right = rightOf(method)): boolean {
   return hasRight(identity, right);
@@ -150,7 +150,7 @@ test('clients need the role of a method, and never those between nodes', () => {
 });
 
 test('every method that a node serves is in the table', () => {
-  const protos = fileURLToPath(new URL('../../../../protos/themis/v1/', import.meta.url));
+  const protos = fileURLToPath(new URL('../../../protos/themis/v1/', import.meta.url));
   const named = readdirSync(protos).flatMap((file) => {
     const text = readFileSync(join(protos, file), 'utf8');
     const service = /^service (\w+)/m.exec(text)?.[1];

@@ -3,8 +3,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import type { Issued } from '../../../src/tools/cli/cert/issue-certificate.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 /** LibreSSL, which macOS has under this name, lacks some of the options. */
 export const hasOpenssl = /^OpenSSL [3-9]/.test(

@@ -1,12 +1,12 @@
 /** The check of a node's greeting, and of the greeting of a store's process. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Answerer, withGreeting } from '../../../src/network/frames/index.js';
-import { greetedNode, nodeGreeting } from '../../../src/network/session/calls/node-identity.js';
-import { RemoteNode, requireUpgradedOwner } from '../../../src/network/session/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.js';
-import { timers } from './recorded-ends.js';
+import { Answerer, withGreeting } from '../../../src/network/frames/index.ts';
+import { greetedNode, nodeGreeting } from '../../../src/network/session/calls/node-identity.ts';
+import { RemoteNode, requireUpgradedOwner } from '../../../src/network/session/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive, memoryFramePorts } from '../../../src/runtime/io/index.ts';
+import { timers } from './recorded-ends.ts';
 
 /** The hello of a node, with this greeting in hexadecimal digits. */
 function helloWith(greeting: string): Buffer {

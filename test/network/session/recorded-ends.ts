@@ -2,30 +2,30 @@
  * Both ends of a session over stubs with fixed answers, and a record of the messages between them
  * and of the calls that reach the stubs.
  */
-import { headBytes, kinds } from '../../../src/network/frames/message.js';
-import { noGuard, ServedNode, serveStore } from '../../../src/network/session/index.js';
-import type { AttemptCommit, OnVersion } from '../../../src/protocols/transaction/index.js';
-import { bufferOf, ThemisError } from '../../../src/runtime/base/index.js';
+import { headBytes, kinds } from '../../../src/network/frames/message.ts';
+import { noGuard, ServedNode, serveStore } from '../../../src/network/session/index.ts';
+import type { AttemptCommit, OnVersion } from '../../../src/protocols/transaction/index.ts';
+import { bufferOf, ThemisError } from '../../../src/runtime/base/index.ts';
 import {
   type FramePort,
   memoryFramePorts,
   nodeClock,
   nodeTimers,
-} from '../../../src/runtime/io/index.js';
+} from '../../../src/runtime/io/index.ts';
 import {
   BlobReference,
   type EntryVisitor,
   type JoinQuery,
   visitJoined,
-} from '../../../src/storage/state/index.js';
+} from '../../../src/storage/state/index.ts';
 import type {
   CommandNumber,
   KeyRequest,
   LeaderOutcome,
-} from '../../../src/store/contract/index.js';
-import { SnapshotPins } from '../../../src/store/scans/index.js';
-import { PageCommands } from '../../../src/store/watch/index.js';
-import { StreamSource } from '../../../src/store/writes/index.js';
+} from '../../../src/store/contract/index.ts';
+import { SnapshotPins } from '../../../src/store/scans/index.ts';
+import { PageCommands } from '../../../src/store/watch/index.ts';
+import { StreamSource } from '../../../src/store/writes/index.ts';
 
 export const timers = nodeTimers();
 /** By the sequence of the command, from 1. */

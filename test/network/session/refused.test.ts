@@ -6,15 +6,15 @@ import {
   RemoteNode,
   RemoteShard,
   ServedNode,
-} from '../../../src/network/session/index.js';
+} from '../../../src/network/session/index.ts';
 import {
   type FramePort,
   keepProcessAlive,
   memoryFramePorts,
   nodeTimers,
-} from '../../../src/runtime/io/index.js';
-import type { ShardService } from '../../../src/store/contract/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
+} from '../../../src/runtime/io/index.ts';
+import type { ShardService } from '../../../src/store/contract/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
 
 /** A shard at a node that does not have it. */
 function shardNowhere(): { readonly shard: RemoteShard; readonly close: () => void } {

@@ -2,19 +2,19 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Caller } from '../../../src/network/frames/index.js';
-import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
-import { DirectLink } from '../../../src/network/session/store-client/store-link.js';
-import { MiB } from '../../../src/runtime/base/index.js';
+import { Caller } from '../../../src/network/frames/index.ts';
+import { RemoteStore, serveStore } from '../../../src/network/session/index.ts';
+import { DirectLink } from '../../../src/network/session/store-client/store-link.ts';
+import { MiB } from '../../../src/runtime/base/index.ts';
 import {
   keepProcessAlive,
   memoryFramePorts,
   nodeClock,
   nodeTimers,
-} from '../../../src/runtime/io/index.js';
-import type { StoreCursor } from '../../../src/storage/state/index.js';
-import type { PublicStore } from '../../../src/store/contract/index.js';
-import { SnapshotPins } from '../../../src/store/scans/index.js';
+} from '../../../src/runtime/io/index.ts';
+import type { StoreCursor } from '../../../src/storage/state/index.ts';
+import type { PublicStore } from '../../../src/store/contract/index.ts';
+import { SnapshotPins } from '../../../src/store/scans/index.ts';
 
 const timers = nodeTimers();
 const value = Buffer.alloc(MiB);

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { methodOf, type methods, targetsOf } from '../../../src/network/session/calls/table.js';
-import { isThemisError, must } from '../../../src/runtime/base/index.js';
-import { bodyReader } from '../../../src/runtime/codec/index.js';
-import { shown } from './recorded-ends.js';
+import { methodOf, type methods, targetsOf } from '../../../src/network/session/calls/table.ts';
+import { isThemisError, must } from '../../../src/runtime/base/index.ts';
+import { bodyReader } from '../../../src/runtime/codec/index.ts';
+import { shown } from './recorded-ends.ts';
 
-const wire = new URL('../../../../test/network/session/wire.txt', import.meta.url);
+const wire = new URL('wire.txt', import.meta.url);
 
 /** The distinct targets in all recorded calls, by row. */
 function recordedTargets(): Record<string, string> {

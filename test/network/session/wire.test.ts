@@ -6,8 +6,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Caller } from '../../../src/network/frames/index.js';
-import { methods } from '../../../src/network/session/calls/table.js';
+import { Caller } from '../../../src/network/frames/index.ts';
+import { methods } from '../../../src/network/session/calls/table.ts';
 import {
   askNodes,
   givenUpSender,
@@ -15,24 +15,24 @@ import {
   RemoteNode,
   RemoteShard,
   RemoteStore,
-} from '../../../src/network/session/index.js';
-import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.js';
+} from '../../../src/network/session/index.ts';
+import { RelayedPort } from '../../../src/network/session/node-client/relayed-port.ts';
 import {
   shardsBehind,
   takeLocalTurn,
-} from '../../../src/network/session/store-client/store-connection.js';
-import { DirectLink } from '../../../src/network/session/store-client/store-link.js';
-import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.js';
+} from '../../../src/network/session/store-client/store-connection.ts';
+import { DirectLink } from '../../../src/network/session/store-client/store-link.ts';
+import { keepProcessAlive, nodeClock } from '../../../src/runtime/io/index.ts';
 import {
   asInternal,
   BlobReference,
   JoinedCopies,
   type StoreCursor,
-} from '../../../src/storage/state/index.js';
-import type { OpenedRanges, ShardCommand } from '../../../src/store/contract/index.js';
-import type { ChangeFeed } from '../../../src/store/watch/index.js';
-import { StreamSource } from '../../../src/store/writes/index.js';
-import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.js';
+} from '../../../src/storage/state/index.ts';
+import type { OpenedRanges, ShardCommand } from '../../../src/store/contract/index.ts';
+import type { ChangeFeed } from '../../../src/store/watch/index.ts';
+import { StreamSource } from '../../../src/store/writes/index.ts';
+import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.ts';
 
 type Steps = Readonly<Record<string, () => unknown>>;
 
@@ -454,7 +454,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     caller.close();
     release();
   }
-  const file = new URL('../../../../test/network/session/wire.txt', import.meta.url);
+  const file = new URL('wire.txt', import.meta.url);
   if (process.argv.includes('--rewrite')) writeFileSync(file, lines.join('\n'));
   assert.fixture(lines.join('\n'), readFileSync(file, 'utf8'));
   const missing = Object.entries(methods).filter(([, { number }]) => !recorder.methods.has(number));

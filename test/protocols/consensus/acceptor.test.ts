@@ -1,16 +1,16 @@
 /** What every replica answers: promises, entries, what it has durable; nacks for lower ballots. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Acceptor } from '../../../src/protocols/consensus/acceptor.js';
-import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
+import { Acceptor } from '../../../src/protocols/consensus/acceptor.ts';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.ts';
 import {
   type EntryBlock,
   type EntryName,
   type GroupEffect,
   type GroupMessage,
   logStart,
-} from '../../../src/protocols/consensus/index.js';
-import { appendsIn, blocksBehind, membership, stateOf } from './log-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { appendsIn, blocksBehind, membership, stateOf } from './log-fixture.ts';
 
 const from = { node: 2, incarnation: 1 };
 const ballot = ballotOf(3, 0, 2);

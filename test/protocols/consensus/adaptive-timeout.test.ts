@@ -1,7 +1,7 @@
 /** A timeout rises with delays, backs off after a needless expiry, and falls again. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { AdaptiveTimeout } from '../../../src/protocols/consensus/index.js';
+import { AdaptiveTimeout } from '../../../src/protocols/consensus/index.ts';
 
 /** Delays with their times in seconds, and the timeout after each. */
 const cases: Record<string, [delayMs: number, atSeconds: number, expectedMs: number][]> = {

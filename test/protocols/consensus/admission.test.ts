@@ -1,8 +1,8 @@
 /** Whose messages a replica listens to: members, and leaders that it does not know yet. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { mayEnter } from '../../../src/protocols/consensus/admission.js';
-import type { GroupMessage, Membership } from '../../../src/protocols/consensus/index.js';
+import { mayEnter } from '../../../src/protocols/consensus/admission.ts';
+import type { GroupMessage, Membership } from '../../../src/protocols/consensus/index.ts';
 
 const membership: Membership = {
   epoch: 4,

@@ -1,7 +1,7 @@
 /** The ballot ceiling: above every ballot that it covers, and rarely another one. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ballotOf, ceilingFor, nodeMax } from '../../../src/protocols/consensus/ballot.js';
+import { ballotOf, ceilingFor, nodeMax } from '../../../src/protocols/consensus/ballot.ts';
 
 test('a ceiling is higher than its ballot, and never falls when ballots rise', () => {
   let before = ceilingFor(0);

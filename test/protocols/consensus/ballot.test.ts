@@ -10,8 +10,8 @@ import {
   nodeMax,
   nodeOf,
   priorityMax,
-} from '../../../src/protocols/consensus/ballot.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/protocols/consensus/ballot.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const parts = fc.tuple(
   fc.integer({ min: 1, max: epochMax - 1 }),

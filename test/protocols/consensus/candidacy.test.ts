@@ -1,15 +1,15 @@
 /** A candidate: asks behind its own promise, counts members, takes the best log, then leads. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
-import { Candidacy } from '../../../src/protocols/consensus/candidacy.js';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.ts';
+import { Candidacy } from '../../../src/protocols/consensus/candidacy.ts';
 import {
   type EntryBlock,
   type GroupEffect,
   type GroupMessage,
   logStart,
-} from '../../../src/protocols/consensus/index.js';
-import { appendsIn, blocksBehind, stateOf } from './log-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { appendsIn, blocksBehind, stateOf } from './log-fixture.ts';
 
 const blocks = blocksBehind(logStart, ballotOf(1, 0, 2), [2, 2]) as [EntryBlock, EntryBlock];
 

@@ -3,7 +3,7 @@
  * entry is named by its ballot, because a leader writes each place once. What was chosen is known
  * exactly, so that it is the oracle for what phase one may conclude from promises.
  */
-import type { PromisedLog } from '../../../src/protocols/consensus/log-choice.js';
+import type { PromisedLog } from '../../../src/protocols/consensus/log-choice.ts';
 
 /** Ballots of entries, in order. */
 export type ModelLog = readonly number[];

@@ -1,9 +1,9 @@
 /** Who hears whom: time-outs, links that work one way, restarts, pauses, and what is told when. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Connectivity, connectivityTiming } from '../../../src/protocols/consensus/connectivity.js';
-import type { Heartbeat } from '../../../src/protocols/consensus/message.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { Connectivity, connectivityTiming } from '../../../src/protocols/consensus/connectivity.ts';
+import type { Heartbeat } from '../../../src/protocols/consensus/message.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 
 const timing = { heartbeatMs: 10, heartbeatTimeoutMs: 35 };
 

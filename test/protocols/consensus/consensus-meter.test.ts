@@ -1,9 +1,9 @@
 /** What steps of a replica count as. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReplicationMeter } from '../../../src/cluster/replica/replication-meter.js';
-import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
-import { defineConsensusMetrics } from '../../../src/protocols/consensus/consensus-metrics.js';
+import { ReplicationMeter } from '../../../src/cluster/replica/replication-meter.ts';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.ts';
+import { defineConsensusMetrics } from '../../../src/protocols/consensus/consensus-metrics.ts';
 import {
   blockOf,
   entryKinds,
@@ -13,9 +13,9 @@ import {
   type GroupReplica,
   type GroupRole,
   logStart,
-} from '../../../src/protocols/consensus/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 
 const ballot = ballotOf(9, 0, 1);
 const draft = {

@@ -1,10 +1,10 @@
 /** The thirteen instruments: names and labels as documented, and never more series than bounded. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defineConsensusMetrics } from '../../../src/protocols/consensus/consensus-metrics.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { defineMetrics } from '../../../src/store/core/metrics/metric-catalog.js';
+import { defineConsensusMetrics } from '../../../src/protocols/consensus/consensus-metrics.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import { defineMetrics } from '../../../src/store/core/metrics/metric-catalog.ts';
 
 const documented: Readonly<Record<string, string>> = {
   themis_paxos_role: 'gauge role,shard_id',

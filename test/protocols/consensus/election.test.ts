@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.ts';
 import {
   areConnected,
   consensusTiming,
@@ -10,12 +10,12 @@ import {
   hasQuorum,
   mayLead,
   whyLost,
-} from '../../../src/protocols/consensus/election.js';
-import type { ClusterView, Membership } from '../../../src/protocols/consensus/index.js';
-import { PaxosGroup } from '../../../src/protocols/consensus/paxos-group.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/portable.js';
-import { calmView, recoveredOf } from './log-fixture.js';
+} from '../../../src/protocols/consensus/election.ts';
+import type { ClusterView, Membership } from '../../../src/protocols/consensus/index.ts';
+import { PaxosGroup } from '../../../src/protocols/consensus/paxos-group.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/portable.ts';
+import { calmView, recoveredOf } from './log-fixture.ts';
 
 const isLost = (...given: Parameters<typeof whyLost>) => whyLost(...given) !== null;
 

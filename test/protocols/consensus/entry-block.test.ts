@@ -14,10 +14,10 @@ import {
   joined,
   logStart,
   readBlock,
-} from '../../../src/protocols/consensus/entry-block.js';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/protocols/consensus/entry-block.ts';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const drafts: fc.Arbitrary<EntryDraft[]> = fc.array(
   fc.record({

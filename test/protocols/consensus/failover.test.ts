@@ -5,8 +5,8 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
-import { NodeWorld, type NodeWorldOptions, type WorldNode } from './node-world.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { NodeWorld, type NodeWorldOptions, type WorldNode } from './node-world.ts';
 
 const seeds = Number(process.env['THEMIS_FAILOVER_SEEDS'] ?? 60);
 const stepMs = 5;

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FollowerProgress } from '../../../src/protocols/consensus/follower-progress.js';
-import * as fc from '../../fixtures/properties.js';
+import { FollowerProgress } from '../../../src/protocols/consensus/follower-progress.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const never = Number.POSITIVE_INFINITY;
 const name = { node: 2, incarnation: 1 };

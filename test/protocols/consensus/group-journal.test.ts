@@ -1,16 +1,16 @@
 /** What leaves a replica and when: only behind its records; and which of them are needed still. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GroupJournal } from '../../../src/protocols/consensus/group-journal.js';
+import { GroupJournal } from '../../../src/protocols/consensus/group-journal.ts';
 import {
   type EntryBlock,
   type GroupEffect,
   type GroupMessage,
   type JournalRecord,
   logStart,
-} from '../../../src/protocols/consensus/index.js';
-import { baseOf } from './journal-fixture.js';
-import { blocksBehind, membership } from './log-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { baseOf } from './journal-fixture.ts';
+import { blocksBehind, membership } from './log-fixture.ts';
 
 const answer: GroupMessage = { type: 'nack', group: 1, ballot: 1, promised: 2 };
 const promise: JournalRecord = { type: 'promise', promised: 5 };

@@ -1,10 +1,10 @@
 /** The log in memory against a plain list of entries: names, holes, cuts, what is left behind. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GroupLog } from '../../../src/protocols/consensus/group-log.js';
-import { type EntryBlock, logStart } from '../../../src/protocols/consensus/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { blocksBehind } from './log-fixture.js';
+import { GroupLog } from '../../../src/protocols/consensus/group-log.ts';
+import { type EntryBlock, logStart } from '../../../src/protocols/consensus/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { blocksBehind } from './log-fixture.ts';
 
 /** Chain values by index, of what the log must have. */
 type Model = Map<number, number>;

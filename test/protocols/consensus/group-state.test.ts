@@ -6,10 +6,10 @@ import {
   type EntryBlock,
   entryKinds,
   logStart,
-} from '../../../src/protocols/consensus/index.js';
-import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.js';
-import { appendsIn, blocksBehind, draftOf, membership, stateOf } from './log-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.ts';
+import { appendsIn, blocksBehind, draftOf, membership, stateOf } from './log-fixture.ts';
 
 const blocks = blocksBehind(logStart, 1, [2, 2, 2]) as [EntryBlock, EntryBlock, EntryBlock];
 

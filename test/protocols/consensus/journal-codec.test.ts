@@ -1,16 +1,16 @@
 /** Records of a journal as bytes: read as written, anywhere in memory, and nothing else is read. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { JournalRecord } from '../../../src/protocols/consensus/index.js';
+import type { JournalRecord } from '../../../src/protocols/consensus/index.ts';
 import {
   readRecord,
   recordBytes,
   writeRecord,
-} from '../../../src/protocols/consensus/journal-codec.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { randomBlock, randomBytes, randomMembership, randomNumber } from './message-fixture.js';
+} from '../../../src/protocols/consensus/journal-codec.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { randomBlock, randomBytes, randomMembership, randomNumber } from './message-fixture.ts';
 
 const seed = 99;
 const random = seededRandom(seed).stream('records');

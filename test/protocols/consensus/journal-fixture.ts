@@ -4,7 +4,7 @@
  * installs snapshots, fills holes. Only what a real acceptor could meet is generated.
  */
 
-import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.ts';
 import {
   type BaseRecord,
   blockOf,
@@ -14,11 +14,11 @@ import {
   type JournalRecord,
   logStart,
   type Membership,
-} from '../../../src/protocols/consensus/index.js';
-import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.js';
-import { WriteSessionTable } from '../../../src/protocols/consensus/session-table.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.ts';
+import { WriteSessionTable } from '../../../src/protocols/consensus/session-table.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
 
 /** A log: entry i is a block of one entry at position i - 1. */
 export type Log = readonly EntryBlock[];

@@ -4,8 +4,8 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ceilingFor } from '../../../src/protocols/consensus/ballot.js';
-import { joined } from '../../../src/protocols/consensus/entry-block.js';
+import { ceilingFor } from '../../../src/protocols/consensus/ballot.ts';
+import { joined } from '../../../src/protocols/consensus/entry-block.ts';
 import {
   blockOf,
   type EntryBlock,
@@ -14,15 +14,15 @@ import {
   type JournalRecord,
   logStart,
   type RecoveredGroup,
-} from '../../../src/protocols/consensus/index.js';
+} from '../../../src/protocols/consensus/index.ts';
 import {
   JournalReplay,
   type JournalReplayDeps,
   type LostSequences,
-} from '../../../src/protocols/consensus/journal-replay.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { hasCode } from '../../fixtures/failures.js';
+} from '../../../src/protocols/consensus/journal-replay.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 import {
   JournalMaker,
   type JournalModel,
@@ -31,7 +31,7 @@ import {
   nameIn,
   sessionsAt,
   sessionsMaxInTests,
-} from './journal-fixture.js';
+} from './journal-fixture.ts';
 
 const seed = 20_261_128;
 const seeds = 600;

@@ -5,7 +5,7 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { GroupState } from '../../../src/protocols/consensus/group-state.js';
+import type { GroupState } from '../../../src/protocols/consensus/group-state.ts';
 import {
   type EntryBlock,
   type GroupEffect,
@@ -13,11 +13,11 @@ import {
   JournalReplay,
   logStart,
   type RecoveredGroup,
-} from '../../../src/protocols/consensus/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.js';
-import { baseOf } from './journal-fixture.js';
-import { blocksBehind, membership, stateOf } from './log-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.ts';
+import { baseOf } from './journal-fixture.ts';
+import { blocksBehind, membership, stateOf } from './log-fixture.ts';
 
 interface Stored {
   readonly sequence: number;

@@ -1,8 +1,8 @@
 /** A leader: its no-op, windows, commits by counting what is durable, reads, and when it ends. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
-import type { GroupDeps } from '../../../src/protocols/consensus/group-state.js';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.ts';
+import type { GroupDeps } from '../../../src/protocols/consensus/group-state.ts';
 import {
   blockOf,
   type ClusterView,
@@ -11,10 +11,10 @@ import {
   type GroupMessage,
   logStart,
   type RecoveredGroup,
-} from '../../../src/protocols/consensus/index.js';
-import { Leadership } from '../../../src/protocols/consensus/leadership.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { calmView, draftOf, stateOf } from './log-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { Leadership } from '../../../src/protocols/consensus/leadership.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { calmView, draftOf, stateOf } from './log-fixture.ts';
 
 const ballot = ballotOf(2, 0, 1);
 

@@ -5,8 +5,8 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bestOf, holdingOf, isBetter } from '../../../src/protocols/consensus/log-choice.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
+import { bestOf, holdingOf, isBetter } from '../../../src/protocols/consensus/log-choice.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
 import {
   accept,
   append,
@@ -18,7 +18,7 @@ import {
   intact,
   type ModelLog,
   type ModelState,
-} from './choice-model.js';
+} from './choice-model.ts';
 
 const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 

@@ -1,6 +1,6 @@
 /** Logs for tests of a replica's parts: entries by ballot, and the state of one replica. */
 
-import { type GroupDeps, GroupState } from '../../../src/protocols/consensus/group-state.js';
+import { type GroupDeps, GroupState } from '../../../src/protocols/consensus/group-state.ts';
 import {
   blockOf,
   type ClusterView,
@@ -12,9 +12,9 @@ import {
   logStart,
   type Membership,
   type RecoveredGroup,
-} from '../../../src/protocols/consensus/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/portable.ts';
 
 export const membership: Membership = {
   epoch: 1,

@@ -6,10 +6,10 @@ import type {
   Member,
   Membership,
   MembershipChange,
-} from '../../../src/protocols/consensus/index.js';
-import { memberOf, quorumOf, votersOf } from '../../../src/protocols/consensus/membership.js';
-import { changeOf, type Reachable } from '../../../src/protocols/consensus/membership-change.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { memberOf, quorumOf, votersOf } from '../../../src/protocols/consensus/membership.ts';
+import { changeOf, type Reachable } from '../../../src/protocols/consensus/membership-change.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const all: Reachable = { isReachable: () => true, isCaughtUp: () => true };
 

@@ -5,12 +5,12 @@ import {
   decodeMembership,
   encodeMembership,
   membershipBytes,
-} from '../../../src/protocols/consensus/membership-codec.js';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { randomMembership } from './message-fixture.js';
+} from '../../../src/protocols/consensus/membership-codec.ts';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { randomMembership } from './message-fixture.ts';
 
 const seed = 41;
 const random = seededRandom(seed).stream('memberships');

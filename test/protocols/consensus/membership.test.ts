@@ -8,7 +8,7 @@ import {
   memberOf,
   quorumOf,
   votersOf,
-} from '../../../src/protocols/consensus/membership.js';
+} from '../../../src/protocols/consensus/membership.ts';
 
 function membershipOf(voters: number, learners = 0): Membership {
   const members = Array.from({ length: voters + learners }, (_, i): Member => {

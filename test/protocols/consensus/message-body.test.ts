@@ -1,18 +1,18 @@
 /** The fields of each type of message: announced sizes, and what a reader must not believe. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FieldWriter } from '../../../src/protocols/consensus/fields.js';
-import type { Message, Promised } from '../../../src/protocols/consensus/message.js';
+import { FieldWriter } from '../../../src/protocols/consensus/fields.ts';
+import type { Message, Promised } from '../../../src/protocols/consensus/message.ts';
 import {
   bodyBytes,
   putBody,
   takeBody,
   typeNumbers,
-} from '../../../src/protocols/consensus/message-body.js';
-import { ByteReader, isThemisError } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { messageTypes, randomEnvelope } from './message-fixture.js';
+} from '../../../src/protocols/consensus/message-body.ts';
+import { ByteReader, isThemisError } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { messageTypes, randomEnvelope } from './message-fixture.ts';
 
 const random = seededRandom(7).stream('bodies');
 const group = 3;

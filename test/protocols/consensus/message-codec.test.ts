@@ -1,13 +1,13 @@
 /** Messages as bytes: what is sent is what is received, and nothing else is ever received. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Envelope } from '../../../src/protocols/consensus/index.js';
-import { decodePacket, encodePacket } from '../../../src/protocols/consensus/message-codec.js';
-import { isThemisError, viewOf } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { clusterId, messageTypes, randomBytes, randomEnvelope } from './message-fixture.js';
+import type { Envelope } from '../../../src/protocols/consensus/index.ts';
+import { decodePacket, encodePacket } from '../../../src/protocols/consensus/message-codec.ts';
+import { isThemisError, viewOf } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { clusterId, messageTypes, randomBytes, randomEnvelope } from './message-fixture.ts';
 
 const seed = 20_261_127;
 const random = seededRandom(seed).stream('messages');

@@ -7,10 +7,10 @@ import {
   type Envelope,
   entryKinds,
   type Membership,
-} from '../../../src/protocols/consensus/index.js';
-import type { Message } from '../../../src/protocols/consensus/message.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
+} from '../../../src/protocols/consensus/index.ts';
+import type { Message } from '../../../src/protocols/consensus/message.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
 
 export const clusterId = new Uint8Array(16).map((_, i) => 3 * i + 1);
 

@@ -17,11 +17,11 @@ import {
   type NodeGroupEffect,
   PaxosGroup,
   PaxosNode,
-} from '../../../src/protocols/consensus/index.js';
-import { assert, must } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { baseOf } from './journal-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { assert, must } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { baseOf } from './journal-fixture.ts';
 
 const group = 1;
 const clusterId = new Uint8Array(16).fill(7);

@@ -13,10 +13,10 @@ import type {
   Membership,
   NodeEffect,
   NodeEvent,
-} from '../../../src/protocols/consensus/index.js';
-import type { Message } from '../../../src/protocols/consensus/message.js';
-import { PaxosNode } from '../../../src/protocols/consensus/paxos-node.js';
-import { hasCode } from '../../fixtures/failures.js';
+} from '../../../src/protocols/consensus/index.ts';
+import type { Message } from '../../../src/protocols/consensus/message.ts';
+import { PaxosNode } from '../../../src/protocols/consensus/paxos-node.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 
 const self = { node: 1, incarnation: 3 };
 const timing = { heartbeatMs: 50, heartbeatTimeoutMs: 250 };

@@ -1,15 +1,15 @@
 /** What a candidate does next: waits, fetches, fills holes, gives them up, lets others lead. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GroupLog } from '../../../src/protocols/consensus/group-log.js';
+import { GroupLog } from '../../../src/protocols/consensus/group-log.ts';
 import {
   type EntryBlock,
   logStart,
   type Membership,
-} from '../../../src/protocols/consensus/index.js';
-import type { PromisedLog } from '../../../src/protocols/consensus/log-choice.js';
-import { PhaseOne } from '../../../src/protocols/consensus/phase-one.js';
-import { blocksBehind, membership } from './log-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import type { PromisedLog } from '../../../src/protocols/consensus/log-choice.ts';
+import { PhaseOne } from '../../../src/protocols/consensus/phase-one.ts';
+import { blocksBehind, membership } from './log-fixture.ts';
 
 const blocks = blocksBehind(logStart, 1, [2, 2, 2]);
 

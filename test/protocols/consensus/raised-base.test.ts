@@ -1,13 +1,13 @@
 /** A base that moves over entries takes their memberships and sessions along. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { blockOf, entryKinds, logStart } from '../../../src/protocols/consensus/index.js';
-import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.js';
-import { RaisedBase } from '../../../src/protocols/consensus/raised-base.js';
-import { WriteSessionTable } from '../../../src/protocols/consensus/session-table.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { baseOf } from './journal-fixture.js';
+import { blockOf, entryKinds, logStart } from '../../../src/protocols/consensus/index.ts';
+import { encodeMembership } from '../../../src/protocols/consensus/membership-codec.ts';
+import { RaisedBase } from '../../../src/protocols/consensus/raised-base.ts';
+import { WriteSessionTable } from '../../../src/protocols/consensus/session-table.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { baseOf } from './journal-fixture.ts';
 
 const membership = {
   epoch: 1,

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReadIndex } from '../../../src/protocols/consensus/leadership.js';
-import * as fc from '../../fixtures/properties.js';
+import { ReadIndex } from '../../../src/protocols/consensus/leadership.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('reads that arrive during a round share the next one', () => {
   const reads = new ReadIndex();

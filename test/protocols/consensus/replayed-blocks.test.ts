@@ -6,10 +6,10 @@ import {
   type EntryBlock,
   type EntryName,
   entryKinds,
-} from '../../../src/protocols/consensus/index.js';
-import { ReplayedBlocks } from '../../../src/protocols/consensus/replayed-blocks.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { ReplayedBlocks } from '../../../src/protocols/consensus/replayed-blocks.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
 
 function blockAt(firstIndex: number, ballot: number, count: number): EntryBlock {
   const draft = {

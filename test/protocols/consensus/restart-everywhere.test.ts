@@ -8,9 +8,9 @@
 // long: a restart at every step
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { votersOf } from '../../../src/protocols/consensus/membership.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { type ScriptedNode, ScriptedWorld } from './scripted-world.js';
+import { votersOf } from '../../../src/protocols/consensus/membership.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { type ScriptedNode, ScriptedWorld } from './scripted-world.ts';
 
 interface Kill {
   /** The step before which they are killed. */

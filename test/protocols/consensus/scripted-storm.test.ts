@@ -4,7 +4,7 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Storm } from './scripted-storm.js';
+import { Storm } from './scripted-storm.ts';
 
 for (let seed = 1; seed <= 500; seed++) {
   const nodes = seed % 4 === 0 ? 5 : 3;

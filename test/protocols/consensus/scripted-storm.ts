@@ -3,10 +3,10 @@
  * crash, journals that lose records, changes of the membership, snapshots. A seed decides all.
  */
 
-import type { ConsensusTiming, MembershipChange } from '../../../src/protocols/consensus/index.js';
-import { assert } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { type InFlight, type ScriptedNode, ScriptedWorld } from './scripted-world.js';
+import type { ConsensusTiming, MembershipChange } from '../../../src/protocols/consensus/index.ts';
+import { assert } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { type InFlight, type ScriptedNode, ScriptedWorld } from './scripted-world.ts';
 
 export interface StormShape {
   readonly seed: number;

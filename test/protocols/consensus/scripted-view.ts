@@ -1,5 +1,5 @@
 /** Who hears whom in a scripted world: what heartbeats would have told each node by now. */
-import type { ClusterView } from '../../../src/protocols/consensus/index.js';
+import type { ClusterView } from '../../../src/protocols/consensus/index.ts';
 
 /** What the world knows, which every view is made of. */
 export interface Facts {

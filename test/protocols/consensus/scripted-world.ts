@@ -6,7 +6,7 @@
  * caller to look at.
  */
 
-import { mayEnter } from '../../../src/protocols/consensus/admission.js';
+import { mayEnter } from '../../../src/protocols/consensus/admission.ts';
 import {
   type Ballot,
   type ConsensusTiming,
@@ -22,12 +22,12 @@ import {
   type Membership,
   PaxosGroup,
   type RecoveredGroup,
-} from '../../../src/protocols/consensus/index.js';
-import { assert, isThemisError, must } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/portable.js';
-import { baseOf } from './journal-fixture.js';
-import { type Facts, ScriptedView } from './scripted-view.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { assert, isThemisError, must } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/portable.ts';
+import { baseOf } from './journal-fixture.ts';
+import { type Facts, ScriptedView } from './scripted-view.ts';
 
 const group = 1;
 export interface WorldSettings {

@@ -5,7 +5,7 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ballotOf, epochMax, epochOf, nodeOf } from '../../../src/protocols/consensus/ballot.js';
+import { ballotOf, epochMax, epochOf, nodeOf } from '../../../src/protocols/consensus/ballot.ts';
 import {
   blockOf,
   ceilingFor,
@@ -29,13 +29,13 @@ import {
   PaxosNode,
   recordBytes,
   writeRecord,
-} from '../../../src/protocols/consensus/index.js';
-import { isThemisError, must } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { baseOf } from './journal-fixture.js';
-import { calmView, draftOf, membership } from './log-fixture.js';
-import { clusterId, messageTypes, randomEnvelope } from './message-fixture.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { isThemisError, must } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { baseOf } from './journal-fixture.ts';
+import { calmView, draftOf, membership } from './log-fixture.ts';
+import { clusterId, messageTypes, randomEnvelope } from './message-fixture.ts';
 
 const group = 1;
 const self = { node: 1, incarnation: 1 };

@@ -6,12 +6,12 @@ import {
   entryKinds,
   logStart,
   WriteSessionTable,
-} from '../../../src/protocols/consensus/index.js';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { hasCode } from '../../fixtures/failures.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 
 const start = (index: number) => {
   return { index, kind: entryKinds.sessionStart, client: 0, clientSequence: 0 };

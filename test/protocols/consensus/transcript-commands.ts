@@ -27,11 +27,11 @@ import type {
   GroupEffect,
   MemberName,
   Membership,
-} from '../../../src/protocols/consensus/index.js';
-import { assert, must } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { type InFlight, ScriptedWorld, type WorldSettings } from './scripted-world.js';
-import { effectText, nodeText } from './transcript-text.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { assert, must } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { type InFlight, ScriptedWorld, type WorldSettings } from './scripted-world.ts';
+import { effectText, nodeText } from './transcript-text.ts';
 
 /** Node 1 is the quickest to stand for election, then node 2, and so on. */
 function delaysOf(node: number): RandomStream {

@@ -1,6 +1,6 @@
 /** What replicas want and say, as lines of a transcript. */
 
-import { epochOf } from '../../../src/protocols/consensus/ballot.js';
+import { epochOf } from '../../../src/protocols/consensus/ballot.ts';
 import {
   type Ballot,
   type EntryBlock,
@@ -11,10 +11,10 @@ import {
   type JournalRecord,
   type Membership,
   nodeOf,
-} from '../../../src/protocols/consensus/index.js';
-import { decodeMembership } from '../../../src/protocols/consensus/membership-codec.js';
-import { portableKernel } from '../../../src/runtime/kernel/portable.js';
-import type { ScriptedNode } from './scripted-world.js';
+} from '../../../src/protocols/consensus/index.ts';
+import { decodeMembership } from '../../../src/protocols/consensus/membership-codec.ts';
+import { portableKernel } from '../../../src/runtime/kernel/portable.ts';
+import type { ScriptedNode } from './scripted-world.ts';
 
 export function ballotText(ballot: Ballot): string {
   return ballot === 0 ? '-' : `${epochOf(ballot)}.${nodeOf(ballot)}`;

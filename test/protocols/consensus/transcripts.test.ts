@@ -1,19 +1,17 @@
 /**
  * Directed scenarios: every file of transcripts/ has commands and the full output that they must
- * have. `node dist/test/protocols/consensus/transcripts.test.js --rewrite` writes the output anew,
+ * have. `node test/protocols/consensus/transcripts.test.ts --rewrite` writes the output anew,
  * to be read before it is committed.
  */
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testProbes } from '../../simulation/probe-table.js';
-import { Transcript } from './transcript-commands.js';
+import { testProbes } from '../../simulation/probe-table.ts';
+import { Transcript } from './transcript-commands.ts';
 
-const built = dirname(fileURLToPath(import.meta.url));
-const folder = join(built, '../../../../test/protocols/consensus/transcripts');
+const folder = join(import.meta.dirname, 'transcripts');
 const names = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
 /** The transcript as it must be: comments and commands stay, outputs are made. */

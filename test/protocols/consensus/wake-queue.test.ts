@@ -1,8 +1,8 @@
 /** The queue of wishes against a plain map, in random order of calls. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WakeQueue } from '../../../src/protocols/consensus/paxos-node.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
+import { WakeQueue } from '../../../src/protocols/consensus/paxos-node.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
 
 test('whoever is due is woken once; wishes that were put off wait (seed 3)', () => {
   const random = seededRandom(3).stream('wakes');

@@ -8,15 +8,15 @@ import {
   HeldLeases,
   LeaseArbiter,
   type LeaseArbitration,
-} from '../../../src/protocols/leases/index.js';
+} from '../../../src/protocols/leases/index.ts';
 import {
   type Attempt,
   nameOf,
   type Transactions,
-} from '../../../src/protocols/transaction/index.js';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+} from '../../../src/protocols/transaction/index.ts';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 const ttlMs = 1_000;
 

@@ -1,14 +1,14 @@
 /** The directory of a cluster: updates rest on what is there, all or nothing. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { metadataStoreOn } from '../../../src/cluster/replica/node-engine.js';
+import { metadataStoreOn } from '../../../src/cluster/replica/node-engine.ts';
 import {
   ClusterDirectory,
   type NodeRecord,
   SlotMap,
-} from '../../../src/protocols/metadata/index.js';
-import { newMachine, openOn } from '../../crash/memory-machine.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
+} from '../../../src/protocols/metadata/index.ts';
+import { newMachine, openOn } from '../../crash/memory-machine.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
 
 function nodeOf(node: number, incarnation = 1): NodeRecord {
   return { node, incarnation, address: `n${node}:1`, zone: 'z', state: 'ACTIVE' };

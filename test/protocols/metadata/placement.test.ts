@@ -8,10 +8,10 @@ import {
   newShard,
   nextPlacement,
   type Topology,
-} from '../../../src/protocols/metadata/index.js';
-import { inState } from '../../../src/protocols/metadata/topology.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/protocols/metadata/index.ts';
+import { inState } from '../../../src/protocols/metadata/topology.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('splits make so many shards and no more', () => {
   const peers = ['a:1', 'b:1', 'c:1'];

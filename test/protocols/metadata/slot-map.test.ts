@@ -1,11 +1,11 @@
 /** Slots: where keys go, and the bytes of a map. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { bytes } from '../../worlds/embedded.js';
+import { SlotMap, slotOf } from '../../../src/protocols/metadata/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { bytes } from '../../worlds/embedded.ts';
 
 const slot = (key: string): number => slotOf(bytes(key), portableKernel);
 

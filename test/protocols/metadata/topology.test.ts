@@ -1,7 +1,7 @@
 /** Records of nodes and shards: read back as written, and refused when a field is wrong. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { SlotMove } from '../../../src/protocols/metadata/index.js';
+import type { SlotMove } from '../../../src/protocols/metadata/index.ts';
 import {
   decodeMove,
   decodeNode,
@@ -10,9 +10,9 @@ import {
   encodeShard,
   type NodeRecord,
   type ShardRecord,
-} from '../../../src/protocols/metadata/topology.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { bytes } from '../../worlds/embedded.js';
+} from '../../../src/protocols/metadata/topology.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { bytes } from '../../worlds/embedded.ts';
 
 const node: NodeRecord = {
   node: 3,

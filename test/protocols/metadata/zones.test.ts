@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { upkeepOf } from '../../../src/cluster/member/directory/directory-upkeep.js';
-import { foundedTopology } from '../../../src/cluster/member/directory/founding.js';
+import { upkeepOf } from '../../../src/cluster/member/directory/directory-upkeep.ts';
+import { foundedTopology } from '../../../src/cluster/member/directory/founding.ts';
 import {
   featureLevel,
   foundingTopology,
@@ -11,10 +11,10 @@ import {
   newShard,
   nextPlacement,
   type Topology,
-} from '../../../src/protocols/metadata/index.js';
-import { answersOf, clusterOf, seenBy, withNodes } from '../../cluster/member/failover/views.js';
-import * as fc from '../../fixtures/properties.js';
-import { layouts, leastLosses, lossesOf } from '../../fixtures/zone-layouts.js';
+} from '../../../src/protocols/metadata/index.ts';
+import { answersOf, clusterOf, seenBy, withNodes } from '../../cluster/member/failover/views.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { layouts, leastLosses, lossesOf } from '../../fixtures/zone-layouts.ts';
 
 function inZones(topology: Topology, layout: string): Topology {
   const nodes = topology.nodes.map((one, at) => ({ ...one, zone: layout.charAt(at) }));

@@ -1,9 +1,9 @@
 /** Advice that a database gives about its sagas: misspelt fields, and records that come late. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sagaList } from '../../../src/api/database/unfinished-work.js';
-import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { SagaWorld } from './saga-world.js';
+import { sagaList } from '../../../src/api/database/unfinished-work.ts';
+import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { SagaWorld } from './saga-world.ts';
 
 /** The message that refuses the saga; empty if the saga runs. */
 async function refusalOf(definition: object): Promise<string> {

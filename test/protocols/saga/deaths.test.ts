@@ -4,9 +4,9 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { SagaDatabase, SagaDefinition } from '../../../src/protocols/saga/index.js';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { type Death, type Life, SagaWorld, type Tx } from './saga-world.js';
+import type { SagaDatabase, SagaDefinition } from '../../../src/protocols/saga/index.ts';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { type Death, type Life, SagaWorld, type Tx } from './saga-world.ts';
 
 /** A service of somebody else: calls with a key that it knows change nothing. */
 class Service {

@@ -1,8 +1,8 @@
 /** The way of a saga, event by event, as its record tells it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { advance, type SagaEvent, type StepPlan } from '../../../src/protocols/saga/protocol.js';
-import { newRecord, type SagaRecord } from '../../../src/protocols/saga/saga-record.js';
+import { advance, type SagaEvent, type StepPlan } from '../../../src/protocols/saga/protocol.ts';
+import { newRecord, type SagaRecord } from '../../../src/protocols/saga/saga-record.ts';
 
 const step: StepPlan = { name: 'a', attemptsMax: 1, isPivot: false, isCompensated: true };
 const plain: readonly StepPlan[] = [step, { ...step, name: 'b' }, { ...step, name: 'c' }];

@@ -2,24 +2,24 @@
  * Sagas on a store in memory, in processes that die at a given write: before it, or after it became
  * durable and before anybody knows.
  */
-import { sagaDatabase } from '../../../src/api/database/saga-records.js';
-import { Themis } from '../../../src/api/database/themis.js';
-import type { Transaction } from '../../../src/api/database/transaction.js';
+import { sagaDatabase } from '../../../src/api/database/saga-records.ts';
+import { Themis } from '../../../src/api/database/themis.ts';
+import type { Transaction } from '../../../src/api/database/transaction.ts';
 import {
   defineSagaMetrics,
   type SagaDatabase,
   type SagaRecords,
   Sagas,
-} from '../../../src/protocols/saga/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+} from '../../../src/protocols/saga/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 import {
   finished,
   type Machine,
   newMachine,
   openOn,
   powerCut,
-} from '../../crash/memory-machine.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+} from '../../crash/memory-machine.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 export type Tx = Transaction<string, string>;
 

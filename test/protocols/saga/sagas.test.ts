@@ -1,12 +1,12 @@
 /** Sagas on a virtual clock: bad input, parking, counters, several users and limits. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { SagaDatabase, SagaDefinition, SagaStep } from '../../../src/protocols/saga/index.js';
-import { endedKey, newRecord, openKey } from '../../../src/protocols/saga/saga-record.js';
-import { errorOf } from '../../../src/protocols/saga/saga-status.js';
-import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { SagaWorld, type Tx } from './saga-world.js';
+import type { SagaDatabase, SagaDefinition, SagaStep } from '../../../src/protocols/saga/index.ts';
+import { endedKey, newRecord, openKey } from '../../../src/protocols/saga/saga-record.ts';
+import { errorOf } from '../../../src/protocols/saga/saga-status.ts';
+import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { SagaWorld, type Tx } from './saga-world.ts';
 
 type Step = SagaStep<unknown, Record<string, unknown>, Tx>;
 

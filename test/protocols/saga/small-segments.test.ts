@@ -2,12 +2,12 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { opened, Themis } from '../../../src/api/database/index.js';
-import { KiB } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { virtualClock } from '../../fixtures/virtual-runtime.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
+import { opened, Themis } from '../../../src/api/database/index.ts';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { virtualClock } from '../../fixtures/virtual-runtime.ts';
+import { clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.ts';
 
 test.after(keepProcessAlive());
 

@@ -5,7 +5,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { VotingMessage } from '../../../src/protocols/transaction/common/voting-messages.js';
+import type { VotingMessage } from '../../../src/protocols/transaction/common/voting-messages.ts';
 import {
   type CommandOperation,
   defineTransactionMetrics,
@@ -16,13 +16,13 @@ import {
   Participant,
   type TransactionPeer,
   type WriteCheck,
-} from '../../../src/protocols/transaction/index.js';
-import { failedAssertions } from '../../../src/runtime/base/assert.js';
-import { codeOf, isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
-import { setImmediate } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/protocols/transaction/index.ts';
+import { failedAssertions } from '../../../src/runtime/base/assert.ts';
+import { codeOf, isThemisError, ThemisError } from '../../../src/runtime/base/index.ts';
+import { setImmediate } from '../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 interface LogWrite {
   readonly operations: readonly CommandOperation[];

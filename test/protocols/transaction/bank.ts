@@ -3,13 +3,13 @@
  * of them up. However it is read, the sum is what it was at the beginning.
  */
 
-import type { RoutedStore } from '../../../src/cluster/router/index.js';
+import type { RoutedStore } from '../../../src/cluster/router/index.ts';
 import {
   type Attempt,
   type ProtocolName,
   recordKeys,
-} from '../../../src/protocols/transaction/index.js';
-import { assert, isThemisError } from '../../../src/runtime/base/index.js';
+} from '../../../src/protocols/transaction/index.ts';
+import { assert, isThemisError } from '../../../src/runtime/base/index.ts';
 
 const budget = { timeoutMs: 20_000, attemptsMax: 10_000 };
 const first = 100;

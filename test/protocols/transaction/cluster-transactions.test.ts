@@ -2,11 +2,11 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import type { Attempt } from '../../../src/protocols/transaction/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import type { Attempt } from '../../../src/protocols/transaction/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -1,9 +1,9 @@
 /** Turns at a leader, as clients of every release ask for them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyLocks } from '../../../src/protocols/transaction/common/key-locks.js';
-import { LeaderTurns } from '../../../src/protocols/transaction/participant/leader-turns.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
+import { KeyLocks } from '../../../src/protocols/transaction/common/key-locks.ts';
+import { LeaderTurns } from '../../../src/protocols/transaction/participant/leader-turns.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
 
 test('turns for different keys follow each other only in a sublevel in braces', async () => {
   for (const [sublevel, grantedAtOnce] of [

@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { slotOf } from '../../../src/protocols/metadata/index.js';
-import { slotOfRange } from '../../../src/protocols/metadata/key-shards.js';
-import { orderKeyOf } from '../../../src/protocols/transaction/common/ordered-keys.js';
-import { isInOrderedSublevel, keyOf } from '../../../src/protocols/transaction/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { slotOf } from '../../../src/protocols/metadata/index.ts';
+import { slotOfRange } from '../../../src/protocols/metadata/key-shards.ts';
+import { orderKeyOf } from '../../../src/protocols/transaction/common/ordered-keys.ts';
+import { isInOrderedSublevel, keyOf } from '../../../src/protocols/transaction/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const { kernel } = loadKernel();
 

@@ -1,12 +1,12 @@
 /** Cursors that merge others hold few long values at a time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MergedCursor } from '../../../src/protocols/transaction/index.js';
-import { TransactionCursor } from '../../../src/protocols/transaction/transaction-cursor.js';
-import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { pagesOf, type StoreCursor, type StoreEntry } from '../../../src/storage/state/index.js';
-import { ListCursor } from '../../../src/store/scans/store-cursor.js';
+import { MergedCursor } from '../../../src/protocols/transaction/index.ts';
+import { TransactionCursor } from '../../../src/protocols/transaction/transaction-cursor.ts';
+import { WriteSet } from '../../../src/protocols/transaction/write-set.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { pagesOf, type StoreCursor, type StoreEntry } from '../../../src/storage/state/index.ts';
+import { ListCursor } from '../../../src/store/scans/store-cursor.ts';
 
 const value = Buffer.alloc(limits.mergedPageBytes / 2);
 const listOf = (keys: string): StoreCursor => {

@@ -1,8 +1,8 @@
 /** Transactions that commit together get their results in groups. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ResultGroups } from '../../../src/protocols/transaction/index.js';
-import { atEndOfTick } from '../../../src/runtime/io/index.js';
+import { ResultGroups } from '../../../src/protocols/transaction/index.ts';
+import { atEndOfTick } from '../../../src/runtime/io/index.ts';
 
 for (const count of [1, 32, 33, 64, 100]) {
   test(`${count} results arrive in groups, each after the work of the one before`, async () => {

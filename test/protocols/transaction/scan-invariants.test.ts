@@ -9,14 +9,14 @@ import {
   type KeySpan,
   keyOf,
   nameOf,
-} from '../../../src/protocols/transaction/common/key-span.js';
-import { MergedCursor } from '../../../src/protocols/transaction/merged-cursor.js';
-import { ScanStarts } from '../../../src/protocols/transaction/scan-starts.js';
-import { TransactionCursor } from '../../../src/protocols/transaction/transaction-cursor.js';
-import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
-import type { KeyRange } from '../../../src/runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/protocols/transaction/common/key-span.ts';
+import { MergedCursor } from '../../../src/protocols/transaction/merged-cursor.ts';
+import { ScanStarts } from '../../../src/protocols/transaction/scan-starts.ts';
+import { TransactionCursor } from '../../../src/protocols/transaction/transaction-cursor.ts';
+import { WriteSet } from '../../../src/protocols/transaction/write-set.ts';
+import type { KeyRange } from '../../../src/runtime/base/index.ts';
+import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const allNames = [...'abcdefgh'];
 const bound = fc.constantFrom('b', 'g').map(keyOf);

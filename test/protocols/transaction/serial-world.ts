@@ -11,10 +11,10 @@ import {
   TransactionRunner,
   type TransactionShard,
   type TransactionShards,
-} from '../../../src/protocols/transaction/index.js';
-import { assert } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
+} from '../../../src/protocols/transaction/index.ts';
+import { assert } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.ts';
 import {
   bytesOf,
   contentsOf,
@@ -24,7 +24,7 @@ import {
   openOn,
   powerCut,
   textOf,
-} from '../../crash/memory-machine.js';
+} from '../../crash/memory-machine.ts';
 
 type Write =
   | { readonly kind: 'put'; readonly key: string; readonly value: string }

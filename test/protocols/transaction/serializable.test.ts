@@ -1,9 +1,9 @@
 /** Transactions, plain writes and scans at once have a serial order, also over power cuts. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Reads, TransactionShard } from '../../../src/protocols/transaction/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { type Plant, SerialWorld } from './serial-world.js';
+import type { Reads, TransactionShard } from '../../../src/protocols/transaction/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { type Plant, SerialWorld } from './serial-world.ts';
 
 test('every read is that of its place in the log', async () => {
   let attempts = 0;

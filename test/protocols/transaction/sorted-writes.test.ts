@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isInRange, keyOf } from '../../../src/protocols/transaction/common/key-span.js';
-import { SortedWrites } from '../../../src/protocols/transaction/sorted-writes.js';
-import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
-import type { KeyRange } from '../../../src/runtime/base/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { isInRange, keyOf } from '../../../src/protocols/transaction/common/key-span.ts';
+import { SortedWrites } from '../../../src/protocols/transaction/sorted-writes.ts';
+import { WriteSet } from '../../../src/protocols/transaction/write-set.ts';
+import type { KeyRange } from '../../../src/runtime/base/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const names = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\xff'), maxLength: 3 });
 const bound = names.map(keyOf);

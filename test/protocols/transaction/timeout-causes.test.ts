@@ -1,11 +1,11 @@
 /** A transaction's timeout names the one thing that its callback was waiting for. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { AttemptShell } from '../../../src/protocols/transaction/attempt-shell.js';
-import type { RunningAttempt } from '../../../src/protocols/transaction/attempts.js';
-import { RunningCallbacks } from '../../../src/protocols/transaction/running-callbacks.js';
-import { messageOf } from '../../../src/runtime/base/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
+import { AttemptShell } from '../../../src/protocols/transaction/attempt-shell.ts';
+import type { RunningAttempt } from '../../../src/protocols/transaction/attempts.ts';
+import { RunningCallbacks } from '../../../src/protocols/transaction/running-callbacks.ts';
+import { messageOf } from '../../../src/runtime/base/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
 
 const never = () => new Promise<never>(() => undefined);
 const [free, locked] = [Buffer.from('free'), Buffer.from('locked')];

@@ -1,9 +1,9 @@
 /** The reads that a transaction's cursor makes of the store. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { TransactionCursor } from '../../../src/protocols/transaction/transaction-cursor.js';
-import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
-import type { StoreEntry } from '../../../src/storage/state/index.js';
+import { TransactionCursor } from '../../../src/protocols/transaction/transaction-cursor.ts';
+import { WriteSet } from '../../../src/protocols/transaction/write-set.ts';
+import type { StoreEntry } from '../../../src/storage/state/index.ts';
 
 test('keys that the transaction has deleted are passed in few reads', async () => {
   const keys = Array.from({ length: 3_000 }, (_, at) => Buffer.from(`${at}`.padStart(4, '0')));

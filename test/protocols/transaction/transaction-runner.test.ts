@@ -1,11 +1,11 @@
 /** Fairness of commits under constant writes, and the memory bound for it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Attempt, RecentWrites } from '../../../src/protocols/transaction/index.js';
-import { codeOf, Deferred } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
-import { bytesOf, newMachine, openOn, textOf } from '../../crash/memory-machine.js';
+import { type Attempt, RecentWrites } from '../../../src/protocols/transaction/index.ts';
+import { codeOf, Deferred } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.ts';
+import { bytesOf, newMachine, openOn, textOf } from '../../crash/memory-machine.ts';
 
 const key = bytesOf('k');
 

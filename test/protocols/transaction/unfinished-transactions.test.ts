@@ -1,8 +1,8 @@
 /** Transactions that nobody ends, listed and ended over all of their shards. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Answerer, Caller } from '../../../src/network/frames/index.js';
-import { atShard, proxyOf, serviceHandlers } from '../../../src/network/session/calls/binding.js';
+import { Answerer, Caller } from '../../../src/network/frames/index.ts';
+import { atShard, proxyOf, serviceHandlers } from '../../../src/network/session/calls/binding.ts';
 import {
   type CommandOperation,
   defineTransactionMetrics,
@@ -12,11 +12,11 @@ import {
   type ShardCommits,
   type TransactionPeer,
   unfinishedOver,
-} from '../../../src/protocols/transaction/index.js';
-import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+} from '../../../src/protocols/transaction/index.ts';
+import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { memoryFramePorts, nodeTimers } from '../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 const key = Buffer.from('k');
 const keys = { writes: [nameOf(key)], reads: { keys: [], spans: [] } };

@@ -1,8 +1,8 @@
 /** The releases, and the kinds of store that the pack of each one holds. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ThemisOptions } from '../../../src/index.js';
-import type { Release } from '../builds.js';
+import type { ThemisOptions } from '../../../src/index.ts';
+import type { Release } from '../builds.ts';
 
 /** `adds` names what no earlier release could store. */
 export const releases = [
@@ -43,8 +43,7 @@ export function featuresOf(release: string): Features {
 }
 
 export function packOf(release: string): string {
-  const path = `../../../../test/release/folders/${release}.pack`;
-  return fileURLToPath(new URL(path, import.meta.url));
+  return fileURLToPath(new URL(`${release}.pack`, import.meta.url));
 }
 
 /**

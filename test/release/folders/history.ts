@@ -1,8 +1,8 @@
 /** What a release does to a store until it is killed, and the checks of all that it has left. */
 import assert from 'node:assert/strict';
 import { promisify } from 'node:util';
-import type { openQueue } from '../../../src/modules/queue/index.js';
-import type { sessionStore } from '../../../src/modules/session/index.js';
+import type { openQueue } from '../../../src/modules/queue/index.ts';
+import type { sessionStore } from '../../../src/modules/session/index.ts';
 import {
   bytesOf,
   type Database,
@@ -13,12 +13,12 @@ import {
   type Versions,
   verifyContents,
   verifyLasting,
-} from '../contents.js';
-import { blockJob, claimMs, finishJobs, leaveJobs, takeOverJob } from '../jobs.js';
-import { type Ledger, verifyLedger } from '../load.js';
-import { openOrders } from '../orders.js';
-import { fillProducts, readFirstPage, readSecondPage, verifyProducts } from '../products.js';
-import type { Features } from './catalog.js';
+} from '../contents.ts';
+import { blockJob, claimMs, finishJobs, leaveJobs, takeOverJob } from '../jobs.ts';
+import { type Ledger, verifyLedger } from '../load.ts';
+import { openOrders } from '../orders.ts';
+import { fillProducts, readFirstPage, readSecondPage, verifyProducts } from '../products.ts';
+import type { Features } from './catalog.ts';
 
 export interface Modules {
   readonly openQueue: typeof openQueue;

@@ -6,14 +6,14 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { test } from 'uvu';
-import { connect, open, restore, type ThemisOptions } from '../../../src/index.js';
-import { openQueue } from '../../../src/modules/queue/index.js';
-import { sessionStore } from '../../../src/modules/session/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { currentBuild } from '../builds.js';
-import type { Database } from '../contents.js';
-import { codeOf } from '../load.js';
-import { command, killAll, NodeProcess } from '../processes.js';
+import { connect, open, restore, type ThemisOptions } from '../../../src/index.ts';
+import { openQueue } from '../../../src/modules/queue/index.ts';
+import { sessionStore } from '../../../src/modules/session/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { currentBuild } from '../builds.ts';
+import type { Database } from '../contents.ts';
+import { codeOf } from '../load.ts';
+import { command, killAll, NodeProcess } from '../processes.ts';
 import {
   type Features,
   featuresOf,
@@ -26,7 +26,7 @@ import {
   portOf,
   releases,
   settings,
-} from './catalog.js';
+} from './catalog.ts';
 import {
   type Facts,
   type Subject,
@@ -34,8 +34,8 @@ import {
   verifyHandles,
   verifyValues,
   verifyWork,
-} from './history.js';
-import { openPack } from './pack.js';
+} from './history.ts';
+import { openPack } from './pack.ts';
 
 /** One top folder of a pack, on disk. */
 interface Unpacked {

@@ -1,7 +1,7 @@
 /**
  * Writes the packs of these releases, each of which it builds from the git history first:
  *
- *   node dist/test/release/folders/write.js [--builds folder] <release>...
+ *   node test/release/folders/write.ts [--builds folder] <release>...
  *
  * Every store is killed under load. Its pack is checked in, and release-tests.ts opens it. A pack
  * that exists keeps its stores, and gets only the kinds that it lacks.
@@ -12,11 +12,11 @@ import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { childEnvironment } from '../../runner/execute.js';
-import { type Build, releaseBuild } from '../builds.js';
-import { bytesOf } from '../contents.js';
-import { command, NodeProcess } from '../processes.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { childEnvironment } from '../../runner/execute.ts';
+import { type Build, releaseBuild } from '../builds.ts';
+import { bytesOf } from '../contents.ts';
+import { command, NodeProcess } from '../processes.ts';
 import {
   featuresOf,
   type Kind,
@@ -24,10 +24,10 @@ import {
   nodeAddressesOf,
   packOf,
   releaseNamed,
-} from './catalog.js';
-import { openPack, pack } from './pack.js';
+} from './catalog.ts';
+import { openPack, pack } from './pack.ts';
 
-const writerProgram = fileURLToPath(new URL('./writer-child.js', import.meta.url));
+const writerProgram = fileURLToPath(new URL('./writer-child.ts', import.meta.url));
 const attemptsMax = 4;
 
 async function writeStore(build: Build, kind: Kind, folder: string): Promise<void> {

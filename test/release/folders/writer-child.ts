@@ -1,17 +1,17 @@
 /**
  * A program on a release. It writes one kind of store, sends its facts, and goes on writing.
  *
- *   node writer-child.js <entry module> <release> <kind> <folder> [endpoints of the nodes]
+ *   node writer-child.ts <entry module> <release> <kind> <folder> [endpoints of the nodes]
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import type * as Api from '../../../src/index.js';
-import { Load } from '../load.js';
-import { openOrders } from '../orders.js';
-import { featuresOf, hasBackup, type Kind, pathsOf, settings } from './catalog.js';
-import { bulkEntry, type Facts, type Modules, takeHandles, writeContents } from './history.js';
+import type * as Api from '../../../src/index.ts';
+import { Load } from '../load.ts';
+import { openOrders } from '../orders.ts';
+import { featuresOf, hasBackup, type Kind, pathsOf, settings } from './catalog.ts';
+import { bulkEntry, type Facts, type Modules, takeHandles, writeContents } from './history.ts';
 
 const [entry = '', release = '', word, folder = '', ...endpoints] = process.argv.slice(2);
 const kind = word as Kind;

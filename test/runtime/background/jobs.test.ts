@@ -5,20 +5,20 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
-import { storeOf } from '../../../src/api/database/index.js';
-import { ReplicaComparisons } from '../../../src/cluster/member/compare/replica-comparisons.js';
-import { open } from '../../../src/index.js';
-import { BackgroundScheduler, backgroundJobs } from '../../../src/runtime/background/index.js';
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { asInternal } from '../../../src/storage/state/index.js';
-import { ManualClock } from '../../doubles/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { DirectedCluster } from '../../simulation/nodes/directed-cluster.js';
-import { sumIn } from '../slo/scraped.js';
+import { storeOf } from '../../../src/api/database/index.ts';
+import { ReplicaComparisons } from '../../../src/cluster/member/compare/replica-comparisons.ts';
+import { open } from '../../../src/index.ts';
+import { BackgroundScheduler, backgroundJobs } from '../../../src/runtime/background/index.ts';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { asInternal } from '../../../src/storage/state/index.ts';
+import { ManualClock } from '../../doubles/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { DirectedCluster } from '../../simulation/nodes/directed-cluster.ts';
+import { sumIn } from '../slo/scraped.ts';
 
 test('the table of the internals has every job, with its priority', () => {
-  const page = new URL('../../../../docs/internals/BACKGROUND.md', import.meta.url);
+  const page = new URL('../../../docs/internals/BACKGROUND.md', import.meta.url);
   const rows = [...readFileSync(page, 'utf8').matchAll(/^\| `(\w+)` \| (\w+) \|/gm)];
   assert.deepEqual(
     rows.map(([, job, priority]) => [job, priority]),

@@ -9,12 +9,12 @@ import {
   jobShares,
   RateLimit,
   restsOf,
-} from '../../../src/runtime/background/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { pause } from '../../../src/runtime/io/index.js';
-import { ManualClock } from '../../doubles/clock-memory.js';
-import { memoryTimers } from '../../doubles/timers-memory.js';
+} from '../../../src/runtime/background/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { pause } from '../../../src/runtime/io/index.ts';
+import { ManualClock } from '../../doubles/clock-memory.ts';
+import { memoryTimers } from '../../doubles/timers-memory.ts';
 
 const callMs = { idle: null, busy: 1, slow: 2 * limits.delayedCallMs };
 type Level = keyof typeof callMs;

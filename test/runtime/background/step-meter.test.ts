@@ -7,10 +7,10 @@ import {
   backgroundJobs,
   jobShares,
   type WorkMeter,
-} from '../../../src/runtime/background/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { Timers } from '../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+} from '../../../src/runtime/background/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { Timers } from '../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 const burstMs = 40;
 const nextTick = () => new Promise(setImmediate);

@@ -1,7 +1,7 @@
 /** Addresses that are understood, and hosts that only this machine reaches. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hostPortOf, isLoopback } from '../../../src/runtime/base/index.js';
+import { hostPortOf, isLoopback } from '../../../src/runtime/base/index.ts';
 
 test('host and port of an address', () => {
   for (const [address, host, port] of [

@@ -9,8 +9,8 @@ import {
   must,
   ThemisError,
   unreachable,
-} from '../../../src/runtime/base/index.js';
-import { SimulationRun } from '../../simulation/simulation-run.js';
+} from '../../../src/runtime/base/index.ts';
+import { SimulationRun } from '../../simulation/simulation-run.ts';
 
 function thrown(work: () => void): unknown {
   try {

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ByteReader, tryRead } from '../../../src/runtime/base/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
+import { ByteReader, tryRead } from '../../../src/runtime/base/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const isRefused = hasCode('THEMIS_MESSAGE_INVALID');
 

@@ -13,8 +13,8 @@ import {
   smallBytes,
   viewOf,
   writeU64,
-} from '../../../src/runtime/base/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/runtime/base/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('every counter below 2^53 is read as it was written, and as BigInt has it', async () => {
   const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1));
@@ -97,7 +97,7 @@ test('a copy into shared memory equals that of `set`, at any length and alignmen
 });
 
 test('compiled code joins a concatenated string before Node.js encodes it', () => {
-  const bytes = new URL('../../../src/runtime/base/bytes.js', import.meta.url);
+  const bytes = new URL('../../../src/runtime/base/bytes.ts', import.meta.url);
   const program = `
     const { utf8Bytes } = await import('${bytes}');
     const from = Buffer.from;

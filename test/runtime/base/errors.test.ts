@@ -10,7 +10,7 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../../../src/runtime/base/index.js';
+} from '../../../src/runtime/base/index.ts';
 
 const codes = Object.keys(errorCodes) as ErrorCode[];
 
@@ -69,7 +69,7 @@ test('an error number that libuv has no name for gets the name of the system', (
 });
 
 test('an error of another copy of the module is a ThemisError, too', async () => {
-  const url = new URL('../../../src/runtime/base/errors.js?another', import.meta.url);
+  const url = new URL('../../../src/runtime/base/errors.ts?another', import.meta.url);
   const other = (await import(url.href)) as { ThemisError: typeof ThemisError };
   assert.is.not(other.ThemisError, ThemisError);
   const error = new other.ThemisError('THEMIS_CLOSED', 'closed');

@@ -1,7 +1,7 @@
 /** Work a few at a time: in order, bounded, and over only when nothing runs any more. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inParallel, must } from '../../../src/runtime/base/index.js';
+import { inParallel, must } from '../../../src/runtime/base/index.ts';
 
 /** Work that ends when the test says so. */
 class Held {

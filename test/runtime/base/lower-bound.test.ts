@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { lowerBound } from '../../../src/runtime/base/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { lowerBound } from '../../../src/runtime/base/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('it finds the first index that is not before the target, within the range', async () => {
   await fc.assert(

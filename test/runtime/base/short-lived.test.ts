@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ShortLivedMap, ShortLivedSet } from '../../../src/runtime/base/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { ShortLivedMap, ShortLivedSet } from '../../../src/runtime/base/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('a short-lived map answers as a Map does', async () => {
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat(12)), { minLength: 400, maxLength: 900 });
@@ -31,7 +31,7 @@ test('an iteration skips what is deleted meanwhile, also after the entries have 
 
 /** The bytes that reach the old generation for each item that passes through an old collection. */
 function promotedBytes(collection: 'Set' | 'ShortLivedSet'): number {
-  const module = import.meta.resolve('../../../src/runtime/base/index.js');
+  const module = import.meta.resolve('../../../src/runtime/base/index.ts');
   const program = `
     import { getHeapSpaceStatistics } from 'node:v8';
     import { ShortLivedSet } from '${module}';

@@ -1,7 +1,7 @@
 /** Estimates of the remaining time are near the truth, or absent. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { TimeLeft } from '../../../src/runtime/base/index.js';
+import { TimeLeft } from '../../../src/runtime/base/index.ts';
 
 const work = 10_000;
 const jobs: Record<string, { rateAt: (second: number) => number; at: number; is: number | null }> =

@@ -1,7 +1,7 @@
 /** Undo: newest first, every step, once, and the first failure is told. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Undo } from '../../../src/runtime/base/undo.js';
+import { Undo } from '../../../src/runtime/base/undo.ts';
 
 test('steps are taken back newest first, each after the one before it has ended', async () => {
   const undo = new Undo();

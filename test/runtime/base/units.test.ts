@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { alignUp } from '../../../src/runtime/base/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { alignUp } from '../../../src/runtime/base/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('rounding up gives the least multiple that is not below, also above 2^32', async () => {
   const step = fc.nat(20).map((power) => 2 ** power);

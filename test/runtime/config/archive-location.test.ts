@@ -1,7 +1,7 @@
 /** How the variables lead to a bucket. Nothing here connects. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { archiveLocationOf, type BucketLocation } from '../../../src/runtime/config/index.js';
+import { archiveLocationOf, type BucketLocation } from '../../../src/runtime/config/index.ts';
 
 type Env = Record<string, string>;
 const bucket = (env: Env, location = 's3://b1/x') => {

@@ -1,8 +1,8 @@
 /** The limits: positive, named in the right unit, and in the relations that other code relies on. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 
 function isPowerOfTwo(value: number): boolean {
   return Number.isInteger(Math.log2(value));

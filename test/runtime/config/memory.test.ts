@@ -1,9 +1,9 @@
 /** Defaults that follow the memory of a container. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GiB, KiB, MiB } from '../../../src/runtime/base/index.js';
-import { cgroupBytesMax } from '../../../src/runtime/config/cgroup-memory.js';
-import { memoryBytes, shareOfMemory, threadsFor } from '../../../src/runtime/config/memory.js';
+import { GiB, KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { cgroupBytesMax } from '../../../src/runtime/config/cgroup-memory.ts';
+import { memoryBytes, shareOfMemory, threadsFor } from '../../../src/runtime/config/memory.ts';
 
 test('a share is a part of the memory, between its bounds', () => {
   const bounds = { least: 8 * MiB, most: 64 * MiB };

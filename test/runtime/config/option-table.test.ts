@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { optionTable, rangeText } from '../../../src/runtime/config/index.js';
-import { environmentName } from '../../../src/tools/cli/common/flag.js';
+import { optionTable, rangeText } from '../../../src/runtime/config/index.ts';
+import { environmentName } from '../../../src/tools/cli/common/flag.ts';
 
 const variableOf = (key: string) => environmentName({ key, kind: 'switch', description: '' });
 

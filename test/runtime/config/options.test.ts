@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
 import {
   optionTable,
   redundancyInWords,
   redundancyOf,
   validateOptions,
-} from '../../../src/runtime/config/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/runtime/config/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 /** The message of the refusal, or the value that was accepted. */
 function attempt(

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import {
   redundancyByPrefixOf,
   redundancyOf,
-} from '../../../src/runtime/config/redundancy-option.js';
+} from '../../../src/runtime/config/redundancy-option.ts';
 
 const parity = (data: number, count: number) => ({ mode: 'PARITY', data, parity: count });
 

@@ -1,15 +1,15 @@
 /** Events: their bounds, their text, their selection over nodes, and their file. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 import {
   checkEventQuery,
   EventFile,
   EventLog,
   selectEvents,
-} from '../../../src/runtime/events/index.js';
-import { type BackgroundFiles, nodeTimers, type Timers } from '../../../src/runtime/io/index.js';
+} from '../../../src/runtime/events/index.ts';
+import { type BackgroundFiles, nodeTimers, type Timers } from '../../../src/runtime/io/index.ts';
 
 const clock = { nowMs: 0, wallMs: () => clock.nowMs };
 const messages = (log: EventLog) => log.all.map(({ message }) => message);

@@ -1,9 +1,9 @@
 /** Errors of system calls get the code that says what can be done about them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ErrorCode, isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
-import { isTransient, SystemError, systemFailure } from '../../../src/runtime/io/index.js';
-import type { SystemErrorCode } from '../../../src/runtime/io/system-error.js';
+import { type ErrorCode, isThemisError, ThemisError } from '../../../src/runtime/base/index.ts';
+import { isTransient, SystemError, systemFailure } from '../../../src/runtime/io/index.ts';
+import type { SystemErrorCode } from '../../../src/runtime/io/system-error.ts';
 
 test('no space, no descriptors or memory, and a broken disk are told apart', () => {
   const expected: readonly (readonly [SystemErrorCode, ErrorCode, RegExp])[] = [

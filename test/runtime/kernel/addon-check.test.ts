@@ -8,9 +8,9 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { addonFile, root } from './addon-file.js';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { addonFile, root } from './addon-file.ts';
 
 /** A package with the bundle, and with no addon but the given one. */
 function installation(addon?: Buffer): string {

@@ -6,15 +6,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import type { AddonCoder } from '../../../src/runtime/kernel/addon.js';
-import type { ShardProduct } from '../../../src/runtime/kernel/coding-kernel.js';
-import type { Slab } from '../../../src/runtime/kernel/index.js';
-import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
-import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
-import { testAddon } from '../../fixtures/addon.js';
-import * as fc from '../../fixtures/properties.js';
-import { nativeAddon } from './addon-coders.js';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import type { AddonCoder } from '../../../src/runtime/kernel/addon.ts';
+import type { ShardProduct } from '../../../src/runtime/kernel/coding-kernel.ts';
+import type { Slab } from '../../../src/runtime/kernel/index.ts';
+import { naiveKernel } from '../../../src/runtime/kernel/naive.ts';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { nativeAddon } from './addon-coders.ts';
 
 const slabBytes = 1_500;
 const margin = 256;

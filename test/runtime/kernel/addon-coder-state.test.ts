@@ -7,10 +7,10 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import type { Addon, AddonCoder } from '../../../src/runtime/kernel/addon.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { nativeAddon } from './addon-coders.js';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import type { Addon, AddonCoder } from '../../../src/runtime/kernel/addon.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { nativeAddon } from './addon-coders.ts';
 
 /** Not among the types of Node. */
 const {
@@ -144,7 +144,7 @@ const text = `
 testAddon(
   'coded bytes are there when another thread is told so; eight threads at once',
   async () => {
-    const { addonFile } = await import('./addon-file.js');
+    const { addonFile } = await import('./addon-file.ts');
     const length = 8_192;
     const rounds = 200;
     const numbers = await Promise.all(

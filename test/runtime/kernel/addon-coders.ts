@@ -1,7 +1,7 @@
 /** This checkout's addon as it comes out of the file, for tests of the binding. */
 import { createRequire } from 'node:module';
-import type { Addon } from '../../../src/runtime/kernel/addon.js';
-import { addonFile } from './addon-file.js';
+import type { Addon } from '../../../src/runtime/kernel/addon.ts';
+import { addonFile } from './addon-file.ts';
 
 /** Null where no addon was built. */
 export const nativeAddon: Addon | null =

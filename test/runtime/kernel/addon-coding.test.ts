@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import type { Addon, AddonCoder } from '../../../src/runtime/kernel/addon.js';
-import { addonCoding } from '../../../src/runtime/kernel/addon-coding.js';
-import { Coder, Slab } from '../../../src/runtime/kernel/index.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import type { Addon, AddonCoder } from '../../../src/runtime/kernel/addon.ts';
+import { addonCoding } from '../../../src/runtime/kernel/addon-coding.ts';
+import { Coder, Slab } from '../../../src/runtime/kernel/index.ts';
 
 interface Recorded {
   readonly addon: Pick<Addon, 'coders' | 'slabOpen' | 'slabClose'>;

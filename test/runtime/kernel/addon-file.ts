@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The root of the checkout, seen from dist/test/runtime/kernel. */
-export const root = fileURLToPath(new URL('../../../..', import.meta.url));
+/** The root of the checkout. */
+export const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 const paths = ['build/Release', `prebuilds/${process.platform}-${process.arch}`];
 

@@ -3,8 +3,8 @@
 import { execFileSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testAddon } from '../../fixtures/addon.js';
-import { addonFile } from './addon-file.js';
+import { testAddon } from '../../fixtures/addon.ts';
+import { addonFile } from './addon-file.ts';
 
 /** Codes 1 MiB at a time, and prints at which call a trial began, ended, or a result changed. */
 const program = `

@@ -1,7 +1,7 @@
 /** Entry of the threads in addon.test.ts: loads its own kernel, sums CRCs of shared bytes. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { must } from '../../../src/runtime/base/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
 
 const { bytes, tier, rounds } = workerData as {
   bytes: Uint8Array;

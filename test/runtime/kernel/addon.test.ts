@@ -7,12 +7,12 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { addonBytesMin, addonKernel, isAddon } from '../../../src/runtime/kernel/addon.js';
-import { loadKernel, portableKernel } from '../../../src/runtime/kernel/index.js';
-import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
-import { kernelContract, sampleBytes } from '../../contract/kernel.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { nativeAddon } from './addon-coders.js';
+import { addonBytesMin, addonKernel, isAddon } from '../../../src/runtime/kernel/addon.ts';
+import { loadKernel, portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { naiveKernel } from '../../../src/runtime/kernel/naive.ts';
+import { kernelContract, sampleBytes } from '../../contract/kernel.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { nativeAddon } from './addon-coders.ts';
 
 const { tiers } = loadKernel();
 process.stdout.write(`kernel tiers tested here: ${tiers.join(', ')}\n`);
@@ -89,7 +89,7 @@ testAddon('eight threads load the kernel at once and agree with the oracle', asy
   const expected = sumWith(portableKernel, 50);
   const sums = await Promise.all(
     Array.from({ length: 8 }, async (_, i) => {
-      const worker = new Worker(new URL('./addon-worker.js', import.meta.url), {
+      const worker = new Worker(new URL('./addon-worker.ts', import.meta.url), {
         workerData: { bytes, tier: fast[i % fast.length], rounds: 50 },
       });
       const exited = once(worker, 'exit');

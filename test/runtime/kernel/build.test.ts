@@ -5,10 +5,10 @@ import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hasAddon, testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf, testUnix } from '../../runner/skip.js';
-import { addonFile, root } from './addon-file.js';
+import { hasAddon, testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf, testUnix } from '../../runner/skip.ts';
+import { addonFile, root } from './addon-file.ts';
 
 interface Outcome {
   readonly status: number | null;

@@ -5,7 +5,7 @@ import {
   loadCodingKernel,
   Slab,
   type SlabMemory,
-} from '../../../src/runtime/kernel/index.js';
+} from '../../../src/runtime/kernel/index.ts';
 
 type Task =
   | { readonly kind: 'fill'; readonly value: number }

@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { Coder, loadCodingKernel, Slab } from '../../../src/runtime/kernel/index.js';
-import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
-import { codingContract } from '../../contract/coding.js';
-import { testAddon } from '../../fixtures/addon.js';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { Coder, loadCodingKernel, Slab } from '../../../src/runtime/kernel/index.ts';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.ts';
+import { codingContract } from '../../contract/coding.ts';
+import { testAddon } from '../../fixtures/addon.ts';
 
 const tiers = [...new Set([...loadCodingKernel().tiers, 'wasm'])];
 process.stdout.write(`coding tiers tested here: ${tiers.join(', ')}\n`);
@@ -29,7 +29,7 @@ test('several threads code their stripes in one slab at once, in all tiers', asy
   const fast = tiers.filter((tier) => tier !== naiveCoding.name);
   await Promise.all(
     fast.map(async (tier, first) => {
-      const worker = new Worker(new URL('./coder-worker.js', import.meta.url), {
+      const worker = new Worker(new URL('./coder-worker.ts', import.meta.url), {
         workerData: {
           kind: 'encode',
           memory: slab.memory,

@@ -5,12 +5,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parityRows } from '../../../src/runtime/kernel/coding-matrix.js';
-import { product } from '../../../src/runtime/kernel/galois-field.js';
-import { inverseOf } from '../../../src/runtime/kernel/matrix-inverse.js';
-import { reconstruction } from '../../../src/runtime/kernel/reconstruction.js';
-import { lossesUpTo, maskOf } from '../../contract/coding-sample.js';
-import { hasCode } from '../../fixtures/failures.js';
+import { parityRows } from '../../../src/runtime/kernel/coding-matrix.ts';
+import { product } from '../../../src/runtime/kernel/galois-field.ts';
+import { inverseOf } from '../../../src/runtime/kernel/matrix-inverse.ts';
+import { reconstruction } from '../../../src/runtime/kernel/reconstruction.ts';
+import { lossesUpTo, maskOf } from '../../contract/coding-sample.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 
 /** The Vandermonde matrix by its definition: powers, times the inverse of its top. */
 function byInversion(data: number, parity: number): Uint8Array {

@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PreparedProduct, ShardProduct } from '../../../src/runtime/kernel/coding-kernel.js';
-import { codingSelfTest } from '../../../src/runtime/kernel/coding-self-test.js';
-import type { CodingKernel } from '../../../src/runtime/kernel/index.js';
-import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
+import type { PreparedProduct, ShardProduct } from '../../../src/runtime/kernel/coding-kernel.ts';
+import { codingSelfTest } from '../../../src/runtime/kernel/coding-self-test.ts';
+import type { CodingKernel } from '../../../src/runtime/kernel/index.ts';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
 
 /** A kernel that is right except where `spoil` says otherwise. */
 function spoiled(

@@ -1,9 +1,9 @@
 /** Which configurations lock through the addon. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadFileLock } from '../../../src/runtime/kernel/load-calls.js';
-import { hasAddon, testAddon } from '../../fixtures/addon.js';
-import { testIf } from '../../runner/skip.js';
+import { loadFileLock } from '../../../src/runtime/kernel/load-calls.ts';
+import { hasAddon, testAddon } from '../../fixtures/addon.ts';
+import { testIf } from '../../runner/skip.ts';
 
 testAddon('the addon locks files on Linux, unless a kernel is forced that leaves it alone', () => {
   const isThere = process.platform === 'linux';

@@ -2,10 +2,10 @@
 import { dirname } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { loadFileSystem } from '../../../src/runtime/kernel/load-calls.js';
-import { withSmallDisk } from '../../crash/small-disk.js';
-import { testAddon } from '../../fixtures/addon.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { loadFileSystem } from '../../../src/runtime/kernel/load-calls.ts';
+import { withSmallDisk } from '../../crash/small-disk.ts';
+import { testAddon } from '../../fixtures/addon.ts';
 
 const name = 'a subvolume has the space that its quota leaves';
 

@@ -7,10 +7,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../src/runtime/io/index.js';
-import { findAddon } from '../../../src/runtime/kernel/find-addon.js';
-import { type FragmentRow, fragmentReads } from '../../../src/runtime/kernel/fragment-reads.js';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../../../src/runtime/io/index.ts';
+import { findAddon } from '../../../src/runtime/kernel/find-addon.ts';
+import { type FragmentRow, fragmentReads } from '../../../src/runtime/kernel/fragment-reads.ts';
 import {
   Coder,
   type FragmentReads,
@@ -20,21 +20,21 @@ import {
   Slab,
   writeFragmentRow,
   writeRebuild,
-} from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
+} from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
 import {
   type FragmentFields,
   fragmentFootprint,
   fragmentHeaderBytes,
   placeFragment,
   sealFragment,
-} from '../../../src/storage/device/fragment.js';
-import { FragmentReader } from '../../../src/storage/device/index.js';
-import { testAddon } from '../../fixtures/addon.js';
-import * as fc from '../../fixtures/properties.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
-import { addonFile } from './addon-file.js';
+} from '../../../src/storage/device/fragment.ts';
+import { FragmentReader } from '../../../src/storage/device/index.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf } from '../../runner/skip.ts';
+import { addonFile } from './addon-file.ts';
 
 const clusterId = new Uint8Array(16).fill(5);
 const nonce = new Uint8Array(8).fill(6);

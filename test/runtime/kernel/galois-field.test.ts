@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inverse, product } from '../../../src/runtime/kernel/galois-field.js';
-import { gfProduct } from './addon-coders.js';
+import { inverse, product } from '../../../src/runtime/kernel/galois-field.ts';
+import { gfProduct } from './addon-coders.ts';
 
 const elements = Array.from({ length: 256 }, (_, i) => i);
 

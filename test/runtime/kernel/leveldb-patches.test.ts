@@ -15,10 +15,10 @@ import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
-import { addonFile, root } from './addon-file.js';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf } from '../../runner/skip.ts';
+import { addonFile, root } from './addon-file.ts';
 
 const { applyHunks, parseDiff } = await import(
   pathToFileURL(join(root, 'native/leveldb/unified-diff.mjs')).href

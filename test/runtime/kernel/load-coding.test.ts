@@ -7,11 +7,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, messageOf } from '../../../src/runtime/base/index.js';
-import { loadCodingKernel, loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { LoadOptions } from '../../../src/runtime/kernel/selection.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { fakeAddon } from './fake-addon.js';
+import { isThemisError, messageOf } from '../../../src/runtime/base/index.ts';
+import { loadCodingKernel, loadKernel } from '../../../src/runtime/kernel/index.ts';
+import type { LoadOptions } from '../../../src/runtime/kernel/selection.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { fakeAddon } from './fake-addon.ts';
 
 const own = ['portable', 'naive'];
 

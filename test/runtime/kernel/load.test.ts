@@ -8,19 +8,19 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, messageOf } from '../../../src/runtime/base/index.js';
+import { isThemisError, messageOf } from '../../../src/runtime/base/index.ts';
 import {
   type LoadedKernel,
   loadCodingKernel,
   loadKernel,
-} from '../../../src/runtime/kernel/index.js';
-import type { LoadOptions } from '../../../src/runtime/kernel/selection.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { addonFile } from './addon-file.js';
-import { fakeAddon } from './fake-addon.js';
+} from '../../../src/runtime/kernel/index.ts';
+import type { LoadOptions } from '../../../src/runtime/kernel/selection.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { addonFile } from './addon-file.ts';
+import { fakeAddon } from './fake-addon.ts';
 
-const portableUrl = new URL('../../../src/runtime/kernel/portable.js', import.meta.url);
+const portableUrl = new URL('../../../src/runtime/kernel/portable.ts', import.meta.url);
 const best = loadKernel().tiers[0];
 
 /** Calls the loader, which must refuse with THEMIS_KERNEL_UNAVAILABLE; returns the message. */
@@ -118,14 +118,14 @@ test('a plain CPU is named in the reason', () => {
   assert.is(reason, 'addon/good: addon/future needs AVX9, which this CPU lacks');
 });
 
-/** Copies the compiled layers up to kernel into an installation of its own; returns its loader. */
+/** Copies the layers up to kernel into an installation of its own; returns its loader. */
 async function install(folder: string): Promise<(options?: LoadOptions) => LoadedKernel> {
   const source = dirname(dirname(fileURLToPath(portableUrl)));
   for (const layer of ['base', 'config', 'io', 'kernel']) {
-    cpSync(join(source, layer), join(folder, 'dist/src/runtime', layer), { recursive: true });
+    cpSync(join(source, layer), join(folder, 'src/runtime', layer), { recursive: true });
   }
   writeFileSync(join(folder, 'package.json'), '{ "name": "themis-engine", "type": "module" }');
-  const url = pathToFileURL(join(folder, 'dist/src/runtime/kernel/load.js')).href;
+  const url = pathToFileURL(join(folder, 'src/runtime/kernel/load.ts')).href;
   const module: { loadKernel(options?: LoadOptions): LoadedKernel } = await import(url);
   return module.loadKernel;
 }

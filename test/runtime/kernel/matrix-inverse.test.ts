@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { product } from '../../../src/runtime/kernel/galois-field.js';
-import { inverseOf } from '../../../src/runtime/kernel/matrix-inverse.js';
-import { hasCode } from '../../fixtures/failures.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { product } from '../../../src/runtime/kernel/galois-field.ts';
+import { inverseOf } from '../../../src/runtime/kernel/matrix-inverse.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 
 function times(a: Uint8Array, b: Uint8Array, size: number): Uint8Array {
   return Uint8Array.from({ length: size * size }, (_, i) => {

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { PreparedProduct, ShardProduct } from '../../../src/runtime/kernel/coding-kernel.js';
-import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
-import { PlanCache } from '../../../src/runtime/kernel/plan-cache.js';
+import type { PreparedProduct, ShardProduct } from '../../../src/runtime/kernel/coding-kernel.ts';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.ts';
+import { PlanCache } from '../../../src/runtime/kernel/plan-cache.ts';
 
 /** A product with so many coefficients. */
 function productOf(coefficients: number): ShardProduct {

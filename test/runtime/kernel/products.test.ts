@@ -1,10 +1,10 @@
 /** Portable and WebAssembly coding over any product. The contract is in coder.test.ts. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Slab } from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import { wasmCoding } from '../../../src/runtime/kernel/wasm-coding.js';
-import { assertProducts } from '../../contract/shard-products.js';
+import { Slab } from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
+import { wasmCoding } from '../../../src/runtime/kernel/wasm-coding.ts';
+import { assertProducts } from '../../contract/shard-products.ts';
 
 const kernel = wasmCoding();
 

@@ -1,12 +1,12 @@
 /** The frame of small files: what was sealed is sound, and no changed bit passes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
 import {
   checkSeal,
   portableKernel as kernel,
   sealBlock,
-} from '../../../src/runtime/kernel/index.js';
+} from '../../../src/runtime/kernel/index.ts';
 
 const format = { magic: 'THEMISXX', version: 2 };
 

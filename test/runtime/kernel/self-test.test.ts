@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Kernel, portableKernel } from '../../../src/runtime/kernel/index.js';
-import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
-import { selfTest } from '../../../src/runtime/kernel/self-test.js';
+import { type Kernel, portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { naiveKernel } from '../../../src/runtime/kernel/naive.ts';
+import { selfTest } from '../../../src/runtime/kernel/self-test.ts';
 
 /** A kernel that is right except where `spoil` says otherwise. */
 function spoiled(spoil: (crc: number, length: number, seed: number) => number): Kernel {

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../src/runtime/config/index.js';
-import { Slab } from '../../../src/runtime/kernel/index.js';
-import { hasCode } from '../../fixtures/failures.js';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { Slab } from '../../../src/runtime/kernel/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 
 function refuses(call: () => unknown): void {
   assert.throws(call, hasCode('THEMIS_KERNEL_ARGUMENT'));
@@ -52,7 +52,7 @@ test('what is not the memory of a slab is refused', () => {
 
 test('a slab goes to another thread and comes back written', async () => {
   const slab = Slab.allocate(100);
-  const worker = new Worker(new URL('./coder-worker.js', import.meta.url), {
+  const worker = new Worker(new URL('./coder-worker.ts', import.meta.url), {
     workerData: { kind: 'fill', memory: slab.memory, byteLength: slab.byteLength, value: 9 },
   });
   await once(worker, 'exit');

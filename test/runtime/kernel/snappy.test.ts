@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { snappyDecompress } from '../../../src/runtime/kernel/snappy.js';
-import * as fc from '../../fixtures/properties.js';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { snappyDecompress } from '../../../src/runtime/kernel/snappy.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const text = (input: readonly number[], most = 1000) => {
   const output = snappyDecompress(portableKernel, Uint8Array.from(input), most);

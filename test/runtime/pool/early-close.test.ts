@@ -2,7 +2,7 @@
 // real-time: real threads
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
-import { ResidentThread, workerUrls } from '../../../src/runtime/pool/index.js';
+import { ResidentThread, workerUrls } from '../../../src/runtime/pool/index.ts';
 
 test('threads that are closed while they load do not take the process with them', async () => {
   for (let afterMs = 0; afterMs < 200; afterMs += 25) {

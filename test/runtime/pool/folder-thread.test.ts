@@ -3,10 +3,10 @@ import { existsSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { objectFolder } from '../../../src/runtime/io/index.js';
-import { folderOnThread } from '../../../src/runtime/pool/index.js';
-import { bytes, inFolder } from '../../store/backup/archive/archived.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { objectFolder } from '../../../src/runtime/io/index.ts';
+import { folderOnThread } from '../../../src/runtime/pool/index.ts';
+import { bytes, inFolder } from '../../store/backup/archive/archived.ts';
 
 const hangMs = 30_000;
 

@@ -1,8 +1,8 @@
 /** Outcomes: values and errors that cross a thread's border keep what callers compare. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ErrorCode, errorCodes, ThemisError } from '../../../src/runtime/base/index.js';
-import { failure, outcomeOf, outcomeValue } from '../../../src/runtime/pool/index.js';
+import { type ErrorCode, errorCodes, ThemisError } from '../../../src/runtime/base/index.ts';
+import { failure, outcomeOf, outcomeValue } from '../../../src/runtime/pool/index.ts';
 
 function thrown(work: () => unknown): ThemisError {
   try {

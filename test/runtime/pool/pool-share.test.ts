@@ -1,8 +1,8 @@
 /** A share of a pool: bounded by itself, and closed without an end of the others' tasks. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { PoolShare, type ThreadPool } from '../../../src/runtime/pool/index.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { PoolShare, type ThreadPool } from '../../../src/runtime/pool/index.ts';
 
 /** A pool whose tasks end when the test says so. */
 class PlayedPool implements ThreadPool {

@@ -1,10 +1,10 @@
 /** A resident thread: starts, answers rare requests, and its death is an error, never a hang. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ResidentThread } from '../../../src/runtime/pool/resident-thread.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
+import { ResidentThread } from '../../../src/runtime/pool/resident-thread.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
 
-const url = new URL('../../fixtures/resident-worker.js', import.meta.url);
+const url = new URL('../../fixtures/resident-worker.ts', import.meta.url);
 
 async function started() {
   const words = new Int32Array(new SharedArrayBuffer(4));

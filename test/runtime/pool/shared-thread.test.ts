@@ -1,11 +1,11 @@
 /** One thread for all users, with parts of their own; it ends a while after the last one left. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { SharedThread, type ThreadUser } from '../../../src/runtime/pool/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { SharedThread, type ThreadUser } from '../../../src/runtime/pool/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
-const url = new URL('../../fixtures/shared-worker.js', import.meta.url);
+const url = new URL('../../fixtures/shared-worker.ts', import.meta.url);
 
 interface Answer {
   readonly threadId: number;

@@ -1,12 +1,12 @@
 /** The pool of threads: bounded, typed errors that name the task, and no hang when a thread dies. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ForegroundLoad } from '../../../src/runtime/background/foreground-load.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { createThreadPool, ThreadKeeper } from '../../../src/runtime/pool/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { ForegroundLoad } from '../../../src/runtime/background/foreground-load.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { createThreadPool, ThreadKeeper } from '../../../src/runtime/pool/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
-const url = new URL('../../fixtures/pool-worker.js', import.meta.url);
+const url = new URL('../../fixtures/pool-worker.ts', import.meta.url);
 
 function pool(queueMax = 4) {
   return createThreadPool({ name: 'test', url, threads: 1, queueMax });

@@ -1,10 +1,10 @@
 /** Capacity from a played history whose growth and costs are known. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { capacityOf, kinds, type Observable } from '../../../src/runtime/slo/index.js';
-import { durabilityOf } from '../../../src/store/health/index.js';
-import { monitored, PlayedHost } from './monitored.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { capacityOf, kinds, type Observable } from '../../../src/runtime/slo/index.ts';
+import { durabilityOf } from '../../../src/store/health/index.ts';
+import { monitored, PlayedHost } from './monitored.ts';
 
 function near(actual: number | null | undefined, expected: number): void {
   assert.ok(Math.abs((actual ?? 0) / expected - 1) < 0.03, `${actual} is about ${expected}`);

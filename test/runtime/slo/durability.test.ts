@@ -1,7 +1,7 @@
 /** The objective of durability agrees with the verdict. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { durabilityOf } from '../../../src/store/health/index.js';
+import { durabilityOf } from '../../../src/store/health/index.ts';
 
 function group(number: number, slots: number, counts: boolean) {
   const nodes = [1, 2, 3];

@@ -5,14 +5,14 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, type RunningNode, type Themis } from '../../../src/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { patient } from '../../promises/access.js';
-import { NodeWorld } from '../../worlds/nodes.js';
-import { documented, sumIn } from './scraped.js';
+import { connect, open, type RunningNode, type Themis } from '../../../src/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { patient } from '../../promises/access.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
+import { documented, sumIn } from './scraped.ts';
 
 test.after(keepProcessAlive());
 

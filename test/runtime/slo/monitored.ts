@@ -1,8 +1,8 @@
 /** A monitor over a played store, on a manual clock and with its files in a map. */
-import { validateOptions } from '../../../src/runtime/config/index.js';
-import { type HostMeter, SystemError } from '../../../src/runtime/io/index.js';
-import { CallMeter, type KindNumber, SloMonitor } from '../../../src/runtime/slo/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { validateOptions } from '../../../src/runtime/config/index.ts';
+import { type HostMeter, SystemError } from '../../../src/runtime/io/index.ts';
+import { CallMeter, type KindNumber, SloMonitor } from '../../../src/runtime/slo/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 export class PlayedHost implements HostMeter {
   file: Buffer = Buffer.alloc(0);

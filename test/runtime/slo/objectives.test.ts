@@ -1,8 +1,8 @@
 /** Objectives on a manual clock: budgets, burn rates, restarts, clock steps, damaged files. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, isThemisError, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits, validateOptions } from '../../../src/runtime/config/index.js';
+import { codeOf, isThemisError, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits, validateOptions } from '../../../src/runtime/config/index.ts';
 import {
   checkedGivenUp,
   checkedQuestion,
@@ -11,11 +11,11 @@ import {
   type SloReport,
   sloOf,
   usageOf,
-} from '../../../src/runtime/slo/index.js';
-import { columns, Tally } from '../../../src/runtime/slo/tally.js';
-import { tiers, Windows } from '../../../src/runtime/slo/windows.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { monitored, PlayedHost } from './monitored.js';
+} from '../../../src/runtime/slo/index.ts';
+import { columns, Tally } from '../../../src/runtime/slo/tally.ts';
+import { tiers, Windows } from '../../../src/runtime/slo/windows.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { monitored, PlayedHost } from './monitored.ts';
 
 const hour = 3_600;
 

@@ -2,10 +2,10 @@
 // virtual-time: whole stores and clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
-import { routeOf } from '../../../src/cluster/router/routes/shard-route.js';
-import { timedCommit } from '../../../src/cluster/router/transactions/coordinated-commit.js';
-import { Themis } from '../../../src/index.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.ts';
+import { routeOf } from '../../../src/cluster/router/routes/shard-route.ts';
+import { timedCommit } from '../../../src/cluster/router/transactions/coordinated-commit.ts';
+import { Themis } from '../../../src/index.ts';
 import {
   codeOf,
   type ErrorCode,
@@ -13,14 +13,14 @@ import {
   MiB,
   must,
   ThemisError,
-} from '../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../src/runtime/io/index.js';
-import { CallMeter } from '../../../src/runtime/slo/index.js';
-import { columns, shardAt, shardColumns } from '../../../src/runtime/slo/tally.js';
-import { finished, newMachine, openOn } from '../../crash/memory-machine.js';
-import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
-import { virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, openOnDisk } from '../../worlds/embedded.js';
+} from '../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../src/runtime/io/index.ts';
+import { CallMeter } from '../../../src/runtime/slo/index.ts';
+import { columns, shardAt, shardColumns } from '../../../src/runtime/slo/tally.ts';
+import { finished, newMachine, openOn } from '../../crash/memory-machine.ts';
+import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.ts';
+import { virtualClock, virtualTimers } from '../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, openOnDisk } from '../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -13,7 +13,7 @@ export function sumIn(text: string, name: string): number {
 
 /** The names in the first column of a section's table, each with the row's second column. */
 export function documented(page: string, heading: string): [name: string, where: string][] {
-  const text = readFileSync(new URL(`../../../../docs/${page}`, import.meta.url), 'utf8');
+  const text = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8');
   const section = text.split(/^## /m).find((part) => part.startsWith(heading)) ?? '';
   return section.split('\n').flatMap((row) => {
     const [, names = '', where = ''] = row.split('|').map((cell) => cell.trim());

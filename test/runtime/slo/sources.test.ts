@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { storeOf } from '../../../src/api/database/index.js';
-import { restoreFrom } from '../../../src/api/database/restore.js';
-import { connect, open, restore, type Themis } from '../../../src/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { sourceOfStore } from '../../../src/store/backup/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { patient } from '../../promises/access.js';
-import { keyIn, shards, spreadKeys } from '../../promises/keys.js';
-import { fill, large, numbered, put, take, until } from '../../promises/trial.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
-import { NodeWorld } from '../../worlds/nodes.js';
+import { storeOf } from '../../../src/api/database/index.ts';
+import { restoreFrom } from '../../../src/api/database/restore.ts';
+import { connect, open, restore, type Themis } from '../../../src/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { sourceOfStore } from '../../../src/store/backup/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { patient } from '../../promises/access.ts';
+import { keyIn, shards, spreadKeys } from '../../promises/keys.ts';
+import { fill, large, numbered, put, take, until } from '../../promises/trial.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
+import { NodeWorld } from '../../worlds/nodes.ts';
 
 interface World {
   readonly db: Themis;

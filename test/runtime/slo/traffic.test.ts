@@ -1,22 +1,22 @@
 /** Slow calls and their phases, the busiest keys and clients, and the delays of a node. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { timedCommit } from '../../../src/cluster/router/transactions/coordinated-commit.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { CallSubject } from '../../../src/runtime/slo/call-sampler.js';
+import { timedCommit } from '../../../src/cluster/router/transactions/coordinated-commit.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { CallSubject } from '../../../src/runtime/slo/call-sampler.ts';
 import {
   checkedQuestion,
   type KindNumber,
   kinds,
   trafficOf,
   usageOf,
-} from '../../../src/runtime/slo/index.js';
-import { LoopWatch } from '../../../src/runtime/slo/loop-watch.js';
-import { transactionKeysStart } from '../../../src/storage/state/index.js';
-import { trafficText } from '../../../src/tools/cli/slo/traffic-text.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { monitored, PlayedHost } from './monitored.js';
+} from '../../../src/runtime/slo/index.ts';
+import { LoopWatch } from '../../../src/runtime/slo/loop-watch.ts';
+import { transactionKeysStart } from '../../../src/storage/state/index.ts';
+import { trafficText } from '../../../src/tools/cli/slo/traffic-text.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { monitored, PlayedHost } from './monitored.ts';
 
 type Played = ReturnType<typeof monitored>;
 

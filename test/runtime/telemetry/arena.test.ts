@@ -1,9 +1,9 @@
 /** The arena: definitions, room, reading. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 
 test('series keep apart, and a family reads all of its own', () => {
   const arena = new MetricsArena();

@@ -1,7 +1,7 @@
 /** Bounds of histograms: the decimal numbers that their names promise. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { logLinearBounds } from '../../../src/runtime/telemetry/index.js';
+import { logLinearBounds } from '../../../src/runtime/telemetry/index.ts';
 
 test('bounds are 1, 2 and 5 times each power of ten, up to the last asked for', () => {
   assert.equal(logLinearBounds(0.001, 0.02), [0.001, 0.002, 0.005, 0.01, 0.02]);

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Counter, Gauge, Histogram } from '../../../src/runtime/telemetry/instruments.js';
-import * as fc from '../../fixtures/properties.js';
+import { Counter, Gauge, Histogram } from '../../../src/runtime/telemetry/instruments.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('a counter counts into its slot and no other', () => {
   const slots = new Float64Array(3);

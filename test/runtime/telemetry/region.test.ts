@@ -2,7 +2,7 @@
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { attachRegion, MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { attachRegion, MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 
 test('regions of one series are added up', () => {
   const arena = new MetricsArena();
@@ -43,7 +43,7 @@ test('threads that count at the same time lose nothing', async () => {
     const region = attachRegion(workerData.layout, workerData.region);
     const counter = region.counter('themis_test_events_total');
     for (let i = 0; i < workerData.rounds; i++) counter.inc();`;
-  const telemetry = new URL('../../../src/runtime/telemetry/index.js', import.meta.url).href;
+  const telemetry = new URL('../../../src/runtime/telemetry/index.ts', import.meta.url).href;
   const ends = (['log', 'state'] as const).map((region) => {
     const url = new URL(`data:text/javascript,${encodeURIComponent(entry)}`);
     const worker = new Worker(url, { workerData: { layout, region, rounds, telemetry } });

@@ -1,8 +1,8 @@
 /** The rules for names and labels, each with a definition that breaks it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 
 const bad: readonly (readonly [string, (arena: MetricsArena) => void])[] = [
   ['metric name wal_syncs_total', (a) => a.counter('wal_syncs_total', 'x')],

@@ -2,21 +2,21 @@
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { readinessOf } from '../../../src/cluster/member/index.js';
-import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { pause, seededRandom } from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { Archiver } from '../../../src/store/backup/index.js';
-import { DirectedCluster } from '../nodes/directed-cluster.js';
-import { SimClientProcess } from '../nodes/sim-client-process.js';
-import { SimLife } from '../nodes/sim-life.js';
-import type { SimMachine } from '../nodes/sim-machine.js';
-import type { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
-import { ArchiveOracles, contentsOf } from './archive-oracles.js';
-import { SimBucket } from './sim-bucket.js';
+import { readinessOf } from '../../../src/cluster/member/index.ts';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.ts';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { pause, seededRandom } from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import type { Archiver } from '../../../src/store/backup/index.ts';
+import { DirectedCluster } from '../nodes/directed-cluster.ts';
+import { SimClientProcess } from '../nodes/sim-client-process.ts';
+import { SimLife } from '../nodes/sim-life.ts';
+import type { SimMachine } from '../nodes/sim-machine.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
+import { ArchiveOracles, contentsOf } from './archive-oracles.ts';
+import { SimBucket } from './sim-bucket.ts';
 
 /** One bucket for the nodes of a directed cluster, and their archivers by address. */
 function simulatedArchive() {

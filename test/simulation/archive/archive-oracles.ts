@@ -1,16 +1,16 @@
 /** What a store held at each true time, and what its archive must therefore restore. */
-import { isThemisError, messageOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { pagesOf, userRange } from '../../../src/storage/state/index.js';
-import type { RestoreChoice } from '../../../src/store/backup/archive/archive-reader.js';
+import { isThemisError, messageOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { pagesOf, userRange } from '../../../src/storage/state/index.ts';
+import type { RestoreChoice } from '../../../src/store/backup/archive/archive-reader.ts';
 import {
   chooseBranch,
   type RestorePoint,
   readBranches,
   restorePointAt,
-} from '../../../src/store/backup/index.js';
-import type { SimLife } from '../nodes/sim-life.js';
-import type { SimBucket } from './sim-bucket.js';
+} from '../../../src/store/backup/index.ts';
+import type { SimLife } from '../nodes/sim-life.ts';
+import type { SimBucket } from './sim-bucket.ts';
 
 export type Contents = Readonly<Record<string, string>>;
 

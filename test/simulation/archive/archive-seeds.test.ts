@@ -1,6 +1,6 @@
 /** Seeds of the profile `archive`. */
 import { test } from 'uvu';
-import { mustPass, testSeeds } from '../seed-tests.js';
+import { mustPass, testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'an archive keeps its invariants', {
   profile: 'archive',

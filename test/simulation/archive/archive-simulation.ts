@@ -3,29 +3,29 @@
  * store is closed, killed and restored onto new disks. In half of the seeds the leader changes, and
  * the former leader's archiver goes on for a while, as one does that has not noticed yet.
  */
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
-import { pause, type RandomStream } from '../../../src/runtime/io/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import { floorAbove } from '../../../src/storage/state/index.js';
-import { appendSegment } from '../../../src/store/backup/archive/segments.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import { codeOf, KiB, must } from '../../../src/runtime/base/index.ts';
+import { pause, type RandomStream } from '../../../src/runtime/io/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import { floorAbove } from '../../../src/storage/state/index.ts';
+import { appendSegment } from '../../../src/store/backup/archive/segments.ts';
 import {
   type Archiver,
   chooseBranch,
   readBranches,
   rehearse,
-} from '../../../src/store/backup/index.js';
-import { writeVersionFloor } from '../../../src/store/contract/index.js';
-import { EngineDisk } from '../engine/engine-disk.js';
-import { EngineProcess } from '../engine/engine-process.js';
-import { type EngineSwarm, engineSwarmOf } from '../engine/engine-swarm.js';
-import { SimLife } from '../nodes/sim-life.js';
-import { SimClock } from '../sim-clock.js';
-import { SimNetwork } from '../sim-network.js';
-import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
-import { SimulationRun } from '../simulation-run.js';
-import { ArchiveOracles, contentsOf } from './archive-oracles.js';
-import { SimBucket } from './sim-bucket.js';
+} from '../../../src/store/backup/index.ts';
+import { writeVersionFloor } from '../../../src/store/contract/index.ts';
+import { EngineDisk } from '../engine/engine-disk.ts';
+import { EngineProcess } from '../engine/engine-process.ts';
+import { type EngineSwarm, engineSwarmOf } from '../engine/engine-swarm.ts';
+import { SimLife } from '../nodes/sim-life.ts';
+import { SimClock } from '../sim-clock.ts';
+import { SimNetwork } from '../sim-network.ts';
+import type { SimulationOptions, SimulationResult } from '../simulation-result.ts';
+import { SimulationRun } from '../simulation-run.ts';
+import { ArchiveOracles, contentsOf } from './archive-oracles.ts';
+import { SimBucket } from './sim-bucket.ts';
 
 const [safetyMs, livenessMs, retentionSeconds] = [200_000, 600_000, 60];
 const [hourMs, yearMs] = [3_600_000, 365 * 86_400_000];

@@ -1,11 +1,11 @@
 /** A bucket in virtual time: requests take a while each way, lists longer, and it may be away. */
-import type { ObjectStore, RandomStream } from '../../../src/runtime/io/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { ArchiveObjects, accessTo } from '../../../src/store/backup/archive/archive-objects.js';
-import type { ArchiveOptions } from '../../../src/store/backup/archive/archiver.js';
-import { Archiver } from '../../../src/store/backup/index.js';
-import type { SimLife } from '../nodes/sim-life.js';
-import type { Scheduler } from '../scheduler.js';
+import type { ObjectStore, RandomStream } from '../../../src/runtime/io/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { ArchiveObjects, accessTo } from '../../../src/store/backup/archive/archive-objects.ts';
+import type { ArchiveOptions } from '../../../src/store/backup/archive/archiver.ts';
+import { Archiver } from '../../../src/store/backup/index.ts';
+import type { SimLife } from '../nodes/sim-life.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 type Request = keyof ObjectStore;
 

@@ -3,17 +3,17 @@
  * recorded key by key. Two keys, the twins, are only ever written together.
  */
 
-import { writeUnder } from '../../../src/api/level/index.js';
-import type { RoutedStore } from '../../../src/cluster/router/index.js';
-import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
+import { writeUnder } from '../../../src/api/level/index.ts';
+import type { RoutedStore } from '../../../src/cluster/router/index.ts';
+import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
 import type {
   HistoryRecorder,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../src/tools/checker/index.js';
-import type { Scheduler } from '../scheduler.js';
+} from '../../../src/tools/checker/index.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 export interface EngineClientAround {
   readonly scheduler: Scheduler;

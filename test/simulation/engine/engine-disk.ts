@@ -2,17 +2,17 @@
  * The data that outlives a process: the files of all nodes, and the states, whose files LevelDB
  * would have.
  */
-import type { ThemisError } from '../../../src/runtime/base/index.js';
-import { type RandomStream, SystemError } from '../../../src/runtime/io/index.js';
-import { toStoredKey } from '../../../src/storage/state/records/state-key.js';
-import { absolute } from '../../../src/store/core/index.js';
+import type { ThemisError } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, SystemError } from '../../../src/runtime/io/index.ts';
+import { toStoredKey } from '../../../src/storage/state/records/state-key.ts';
+import { absolute } from '../../../src/store/core/index.ts';
 import {
   type CrashChoice,
   FaultyFileSystem,
   type FileCall,
   MemoryFileSystem,
   MemoryStores,
-} from '../../doubles/index.js';
+} from '../../doubles/index.ts';
 
 /** On Windows it has a drive, as every path that the engine has made absolute. */
 export const location = absolute('/cluster');

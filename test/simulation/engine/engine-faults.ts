@@ -1,14 +1,14 @@
 /** Faults of a running process and its machine. */
 
-import { nodeFolder } from '../../../src/cluster/member/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { transferLeader } from '../../cluster/member/embedded/transfer-leader.js';
-import type { FaultPlan } from '../fault-plan.js';
-import type { Scheduler } from '../scheduler.js';
-import { location } from './engine-disk.js';
-import type { EngineHost } from './engine-host.js';
-import type { EngineSwarm } from './engine-swarm.js';
-import { NodeDrive } from './node-drive.js';
+import { nodeFolder } from '../../../src/cluster/member/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { transferLeader } from '../../cluster/member/embedded/transfer-leader.ts';
+import type { FaultPlan } from '../fault-plan.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { location } from './engine-disk.ts';
+import type { EngineHost } from './engine-host.ts';
+import type { EngineSwarm } from './engine-swarm.ts';
+import { NodeDrive } from './node-drive.ts';
 
 const operations = ['write', 'write', 'sync', 'rename', 'open', 'read'] as const;
 

@@ -3,20 +3,20 @@
  * befalls their disk in between.
  */
 
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import type { Random, RandomStream } from '../../../src/runtime/io/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import type { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
-import { SimNetwork } from '../sim-network.js';
-import type { Trace } from '../trace.js';
-import { EngineDisk } from './engine-disk.js';
-import { EngineProcess } from './engine-process.js';
-import type { EngineSwarm } from './engine-swarm.js';
-import { HealingOracle, type Repair } from './healing-oracle.js';
-import { befall, forget } from './misfortune.js';
-import { whyNotAgreed, whyNotVoters } from './whole-cluster.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import type { Random, RandomStream } from '../../../src/runtime/io/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
+import { SimNetwork } from '../sim-network.ts';
+import type { Trace } from '../trace.ts';
+import { EngineDisk } from './engine-disk.ts';
+import { EngineProcess } from './engine-process.ts';
+import type { EngineSwarm } from './engine-swarm.ts';
+import { HealingOracle, type Repair } from './healing-oracle.ts';
+import { befall, forget } from './misfortune.ts';
+import { whyNotAgreed, whyNotVoters } from './whole-cluster.ts';
 
 export interface HostAround {
   readonly seed: number;

@@ -3,16 +3,16 @@
  * on simulated clocks, disks, network and compute threads.
  */
 
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.js';
-import { validateOptions } from '../../../src/runtime/config/index.js';
-import type { Transport } from '../../../src/runtime/io/index.js';
-import type { FaultyFileSystem } from '../../doubles/index.js';
-import type { SimNetwork } from '../sim-network.js';
-import { type EngineDisk, location } from './engine-disk.js';
-import type { EngineSwarm } from './engine-swarm.js';
-import { type BackendsAround, SimBackends } from './sim-backends.js';
-import { gapAfterSnapshot } from './snapshot-oracle.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import { openClusterOn } from '../../../src/cluster/member/embedded/open-cluster.ts';
+import { validateOptions } from '../../../src/runtime/config/index.ts';
+import type { Transport } from '../../../src/runtime/io/index.ts';
+import type { FaultyFileSystem } from '../../doubles/index.ts';
+import type { SimNetwork } from '../sim-network.ts';
+import { type EngineDisk, location } from './engine-disk.ts';
+import type { EngineSwarm } from './engine-swarm.ts';
+import { type BackendsAround, SimBackends } from './sim-backends.ts';
+import { gapAfterSnapshot } from './snapshot-oracle.ts';
 
 export interface ProcessAround extends BackendsAround {
   readonly network: SimNetwork;

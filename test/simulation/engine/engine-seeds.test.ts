@@ -3,7 +3,7 @@
  * nothing, and is whole in the end.
  */
 import { test } from 'uvu';
-import { testSeeds } from '../seed-tests.js';
+import { testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'processes lose nothing and recover', {
   profile: 'engine',

@@ -1,20 +1,20 @@
 /** Clients of all kinds over a process with a whole cluster in it: everything must be there. */
 
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import type { ProtocolName } from '../../../src/protocols/transaction/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
 import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../../src/tools/checker/index.js';
-import { checkHistory } from '../check-history.js';
-import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
-import { EngineClient, twins } from './engine-client.js';
-import { type EngineSwarm, withRestarts } from './engine-swarm.js';
-import { OneNodeOracle } from './one-node-oracle.js';
-import { ProcessTrial, type StoreTrial, type StoreUser } from './process-trial.js';
-import { checkReplicas, whyNotEven, whyNotWhole } from './whole-cluster.js';
+} from '../../../src/tools/checker/index.ts';
+import { checkHistory } from '../check-history.ts';
+import type { SimulationOptions, SimulationResult } from '../simulation-result.ts';
+import { EngineClient, twins } from './engine-client.ts';
+import { type EngineSwarm, withRestarts } from './engine-swarm.ts';
+import { OneNodeOracle } from './one-node-oracle.ts';
+import { ProcessTrial, type StoreTrial, type StoreUser } from './process-trial.ts';
+import { checkReplicas, whyNotEven, whyNotWhole } from './whole-cluster.ts';
 
 const momentMs = 50;
 

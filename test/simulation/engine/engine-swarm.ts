@@ -2,9 +2,9 @@
  * The parameters that a seed chooses for a simulated process with a cluster in it: sizes, how long
  * things take, and which faults there are, each class in or out (swarm.ts).
  */
-import { KiB } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import type { NetworkFaults } from '../sim-network.js';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import type { NetworkFaults } from '../sim-network.ts';
 
 export interface EngineSwarm extends NetworkFaults {
   readonly replicas: 1 | 3 | 5;

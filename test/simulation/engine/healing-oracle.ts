@@ -2,8 +2,8 @@
  * Healing hides defects: a node that copies everything at each start ends as whole as one that has
  * never lost anything. So whatever a node mends needs a fault that explains it.
  */
-import type { ComputeTasks } from '../../../src/store/core/backend/compute-tasks.js';
-import type { LogReport } from '../../../src/store/core/log/log-service.js';
+import type { ComputeTasks } from '../../../src/store/core/backend/compute-tasks.ts';
+import type { LogReport } from '../../../src/store/core/log/log-service.ts';
 
 /**
  *   state   LevelDB or a thread refused something, or a record is damaged: files are as they were

@@ -1,8 +1,8 @@
 /** Faults of a node's folder while no process runs. */
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { damage } from '../disk-damage.js';
-import { type EngineDisk, location } from './engine-disk.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { damage } from '../disk-damage.ts';
+import { type EngineDisk, location } from './engine-disk.ts';
 
 export interface Befallen {
   readonly disk: EngineDisk;

@@ -1,10 +1,10 @@
 /** The drive of one node, as its files and as LevelDB see it. It fails, fills up and is mended. */
 
-import { shardFolder } from '../../../src/cluster/replica/index.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { stateDirectory } from '../../../src/store/core/folder/state-copy.js';
-import type { EngineDisk } from './engine-disk.js';
+import { shardFolder } from '../../../src/cluster/replica/index.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { stateDirectory } from '../../../src/store/core/folder/state-copy.ts';
+import type { EngineDisk } from './engine-disk.ts';
 
 const stateErrors = ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as const;
 

@@ -3,8 +3,8 @@
  * all at one node: every group soon has a leader again, health blames no other node, and it reports
  * a node that lags.
  */
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import type { Scheduler } from '../scheduler.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 export interface OneNodeAround {
   readonly scheduler: Scheduler;

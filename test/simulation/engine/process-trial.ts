@@ -4,15 +4,15 @@
  * and what the store has must be right. Beside simulation.ts, which has nodes of their own and less
  * below them.
  */
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import type { Random } from '../../../src/runtime/io/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import type { Scheduler } from '../scheduler.js';
-import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
-import { SimulationRun } from '../simulation-run.js';
-import { EngineFaults } from './engine-faults.js';
-import { EngineHost } from './engine-host.js';
-import { type EngineSwarm, engineSwarmOf, survivable } from './engine-swarm.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import type { Random } from '../../../src/runtime/io/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import type { SimulationOptions, SimulationResult } from '../simulation-result.ts';
+import { SimulationRun } from '../simulation-run.ts';
+import { EngineFaults } from './engine-faults.ts';
+import { EngineHost } from './engine-host.ts';
+import { type EngineSwarm, engineSwarmOf, survivable } from './engine-swarm.ts';
 
 export interface StoreUser {
   /** Operations so far. */

@@ -1,6 +1,6 @@
 /** Seeds of the profile `restarts`: the shared log keeps what the rebuild of each shard needs. */
 import { test } from 'uvu';
-import { testSeeds } from '../seed-tests.js';
+import { testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'after restarts, the log continues the snapshot of each shard', {
   profile: 'restarts',

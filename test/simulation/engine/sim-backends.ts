@@ -2,22 +2,22 @@
  * The backends of the engines in one run of a process: logs, states and compute threads, all with
  * delays.
  */
-import { MiB, ThemisError } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import type { Backend } from '../../../src/store/core/backend/backend.js';
+import { MiB, ThemisError } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import type { Backend } from '../../../src/store/core/backend/backend.ts';
 import {
   createMemoryBackend,
   type MemoryBackend,
-} from '../../../src/store/core/backend/backend-memory.js';
-import type { LogReport } from '../../../src/store/core/log/log-service.js';
-import type { FaultyFileSystem } from '../../doubles/index.js';
-import type { Scheduler } from '../scheduler.js';
-import type { SimClock } from '../sim-clock.js';
-import type { EngineDisk } from './engine-disk.js';
-import type { EngineSwarm } from './engine-swarm.js';
-import { type Repair, repairOfLog, repairOfTask, type TaskCall } from './healing-oracle.js';
-import { withTables } from './sim-tables.js';
+} from '../../../src/store/core/backend/backend-memory.ts';
+import type { LogReport } from '../../../src/store/core/log/log-service.ts';
+import type { FaultyFileSystem } from '../../doubles/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import type { SimClock } from '../sim-clock.ts';
+import type { EngineDisk } from './engine-disk.ts';
+import type { EngineSwarm } from './engine-swarm.ts';
+import { type Repair, repairOfLog, repairOfTask, type TaskCall } from './healing-oracle.ts';
+import { withTables } from './sim-tables.ts';
 
 export interface BackendsAround {
   readonly scheduler: Scheduler;

@@ -3,23 +3,23 @@
  * disk, so that the copy verifies real checksums, and a power cut tears real files.
  */
 
-import { bufferOf, keyAfter } from '../../../src/runtime/base/index.js';
-import { type FileSystem, withFile, writeSmallFile } from '../../../src/runtime/io/index.js';
-import type { Kernel } from '../../../src/runtime/kernel/index.js';
-import { holdsKey, metaKey } from '../../../src/storage/state/index.js';
-import { toUserKey, userKeysEnd } from '../../../src/storage/state/records/state-key.js';
-import { encodeCurrent, isCurrent } from '../../../src/storage/state/records/state-record.js';
+import { bufferOf, keyAfter } from '../../../src/runtime/base/index.ts';
+import { type FileSystem, withFile, writeSmallFile } from '../../../src/runtime/io/index.ts';
+import type { Kernel } from '../../../src/runtime/kernel/index.ts';
+import { holdsKey, metaKey } from '../../../src/storage/state/index.ts';
+import { toUserKey, userKeysEnd } from '../../../src/storage/state/records/state-key.ts';
+import { encodeCurrent, isCurrent } from '../../../src/storage/state/records/state-record.ts';
 import {
   linkedCorrupt,
   linkedTables,
   type NamedTable,
   repairTable,
   tableName,
-} from '../../../src/storage/tables/index.js';
-import { blockEntries, dataBlocks } from '../../../src/storage/tables/leveldb-table.js';
-import type { RepairableStores } from '../../../src/store/core/backend/backend-memory.js';
-import type { MemoryStores } from '../../doubles/index.js';
-import { filesOf, type Table } from '../../storage/tables/leveldb-folder-bytes.js';
+} from '../../../src/storage/tables/index.ts';
+import { blockEntries, dataBlocks } from '../../../src/storage/tables/leveldb-table.ts';
+import type { RepairableStores } from '../../../src/store/core/backend/backend-memory.ts';
+import type { MemoryStores } from '../../doubles/index.ts';
+import { filesOf, type Table } from '../../storage/tables/leveldb-folder-bytes.ts';
 
 const entriesPerTable = 6;
 

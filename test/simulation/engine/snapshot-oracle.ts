@@ -2,11 +2,11 @@
  * The log continues the snapshot that a replica keeps. A gap shows only when the state is damaged
  * too, and the next snapshot hides it, so each start of a node's log compares the files.
  */
-import { shardFolder } from '../../../src/cluster/replica/index.js';
-import { journalBaseOf } from '../../../src/protocols/consensus/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import type { LogReport } from '../../../src/store/core/log/log-service.js';
-import type { Repair } from './healing-oracle.js';
+import { shardFolder } from '../../../src/cluster/replica/index.ts';
+import { journalBaseOf } from '../../../src/protocols/consensus/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import type { LogReport } from '../../../src/store/core/log/log-service.ts';
+import type { Repair } from './healing-oracle.ts';
 
 /** The first journal of the node in `directory` that begins after its newest snapshot, or null. */
 export function gapAfterSnapshot(

@@ -1,16 +1,16 @@
 /** Invariants of a cluster after all faults are healed and it was reopened. */
 
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { nodeFolder } from '../../../src/cluster/member/index.js';
-import type { ShardHost } from '../../../src/cluster/replica/host/shard-host.js';
-import { shardFolder } from '../../../src/cluster/replica/index.js';
-import { metadataStoreOn } from '../../../src/cluster/replica/node-engine.js';
-import { ClusterDirectory } from '../../../src/protocols/metadata/index.js';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import type { FolderFiles } from '../../../src/storage/tables/index.js';
-import { listSnapshots } from '../../../src/storage/wal/index.js';
-import { checkTwins, scanned } from './engine-client.js';
-import { location } from './engine-disk.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import { nodeFolder } from '../../../src/cluster/member/index.ts';
+import type { ShardHost } from '../../../src/cluster/replica/host/shard-host.ts';
+import { shardFolder } from '../../../src/cluster/replica/index.ts';
+import { metadataStoreOn } from '../../../src/cluster/replica/node-engine.ts';
+import { ClusterDirectory } from '../../../src/protocols/metadata/index.ts';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import type { FolderFiles } from '../../../src/storage/tables/index.ts';
+import { listSnapshots } from '../../../src/storage/wal/index.ts';
+import { checkTwins, scanned } from './engine-client.ts';
+import { location } from './engine-disk.ts';
 
 /** Why not every node is a voter of every group, or null. */
 export function whyNotVoters({ cluster }: ClusterStore): string | null {

@@ -6,19 +6,19 @@
  * The rounds overlap, so that a slow write holds up no later round.
  */
 
-import type { Themis } from '../../../src/api/database/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
+import type { Themis } from '../../../src/api/database/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
 import {
   type ReadDeps,
   readSomehow,
   storeReads,
   type WantedKeys,
-} from '../../../src/tools/chaos/workloads/reads.js';
-import { type FoundEntries, rangeOf } from '../../../src/tools/checker/index.js';
-import type { Scheduler } from '../scheduler.js';
-import { publicStoreOf, type UserProcess } from './isolation-user.js';
-import type { NodesUser } from './nodes-users.js';
+} from '../../../src/tools/chaos/workloads/reads.ts';
+import { type FoundEntries, rangeOf } from '../../../src/tools/checker/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { publicStoreOf, type UserProcess } from './isolation-user.ts';
+import type { NodesUser } from './nodes-users.ts';
 
 export interface AuditDeps {
   /** Of the seller, the auditor and the buyer. One process would order their calls. */

@@ -4,12 +4,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.js';
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { DirectedCluster } from './directed-cluster.js';
-import { FragmentWatch } from './fragment-watch.js';
-import type { SimMachine } from './sim-machine.js';
+import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.ts';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import { FragmentWatch } from './fragment-watch.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 const keys = Array.from({ length: 18 }, (_, at) => `film ${at}`);
 const filmOf = (key: string) => Buffer.alloc(MiB + 1, key);

@@ -4,12 +4,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { OpenReplica } from '../../../src/cluster/replica/shard/open-replica.js';
-import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
-import type { WorkMeter } from '../../../src/runtime/background/index.js';
-import { BackgroundPass } from '../../../src/runtime/background/pass.js';
-import { Deferred, KiB, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { DirectedCluster } from './directed-cluster.js';
+import { OpenReplica } from '../../../src/cluster/replica/shard/open-replica.ts';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.ts';
+import type { WorkMeter } from '../../../src/runtime/background/index.ts';
+import { BackgroundPass } from '../../../src/runtime/background/pass.ts';
+import { Deferred, KiB, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
 
 const keys = Array.from({ length: 6_000 }, (_, at) => `key ${10_000 + at}`);
 const layout = { shards: 1 };

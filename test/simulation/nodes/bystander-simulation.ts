@@ -4,17 +4,17 @@
  * else uses: the trouble may add little to those puts.
  */
 
-import type { Themis } from '../../../src/index.js';
-import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
-import { KiB, must } from '../../../src/runtime/base/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import { SimulationRun } from '../simulation-run.js';
-import { IsolationHistory, IsolationUser, publicStoreOf } from './isolation-user.js';
-import { nodesSwarmOf } from './nodes-swarm.js';
-import { SimClientProcess } from './sim-client-process.js';
-import { SimLand } from './sim-land.js';
-import { SimMachine } from './sim-machine.js';
-import { whyNotVoters } from './whole-nodes.js';
+import type { Themis } from '../../../src/index.ts';
+import type { ProtocolName } from '../../../src/protocols/transaction/index.ts';
+import { KiB, must } from '../../../src/runtime/base/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import { SimulationRun } from '../simulation-run.ts';
+import { IsolationHistory, IsolationUser, publicStoreOf } from './isolation-user.ts';
+import { nodesSwarmOf } from './nodes-swarm.ts';
+import { SimClientProcess } from './sim-client-process.ts';
+import { SimLand } from './sim-land.ts';
+import { SimMachine } from './sim-machine.ts';
+import { whyNotVoters } from './whole-nodes.ts';
 
 export const troubles = ['slow', 'far', 'stopped', 'dead'] as const;
 export type Trouble = (typeof troubles)[number];

@@ -2,10 +2,10 @@
 // long: a simulated cluster for each protocol
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { withoutMachine } from '../determinism-guard.js';
-import { atTask } from '../simulation.js';
-import { BystanderSimulation } from './bystander-simulation.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { withoutMachine } from '../determinism-guard.ts';
+import { atTask } from '../simulation.ts';
+import { BystanderSimulation } from './bystander-simulation.ts';
 
 const addedMsMax = 50;
 const kernel = loadKernel();

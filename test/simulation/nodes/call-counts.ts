@@ -1,13 +1,13 @@
 /** The work that one call through `connect()` causes in a simulated cluster, whatever the machine. */
-import { MembershipRecord } from '../../../src/cluster/member/directory/membership-record.js';
-import type { Themis } from '../../../src/index.js';
-import { CallCheck } from '../../../src/network/session/access/session-guard.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { LogWriter } from '../../../src/storage/wal/log-writer.js';
-import { withoutMachine } from '../determinism-guard.js';
-import { atTask } from '../simulation.js';
-import { ScaleSimulation, type SimSite } from './scale-simulation.js';
+import { MembershipRecord } from '../../../src/cluster/member/directory/membership-record.ts';
+import type { Themis } from '../../../src/index.ts';
+import { CallCheck } from '../../../src/network/session/access/session-guard.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { LogWriter } from '../../../src/storage/wal/log-writer.ts';
+import { withoutMachine } from '../determinism-guard.ts';
+import { atTask } from '../simulation.ts';
+import { ScaleSimulation, type SimSite } from './scale-simulation.ts';
 
 /** Of all nodes together. */
 export interface Counts {

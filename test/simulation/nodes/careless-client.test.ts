@@ -3,13 +3,13 @@
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { receiptKey } from '../../../src/protocols/transaction/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { reservedKeysStart } from '../../../src/storage/state/index.js';
-import type { ShardService } from '../../../src/store/contract/index.js';
-import { DirectedCluster } from './directed-cluster.js';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { receiptKey } from '../../../src/protocols/transaction/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { reservedKeysStart } from '../../../src/storage/state/index.ts';
+import type { ShardService } from '../../../src/store/contract/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
 
 const denied = 'THEMIS_PERMISSION_DENIED';
 const reserved = (name: string) => Buffer.concat([reservedKeysStart, Buffer.from(name)]);

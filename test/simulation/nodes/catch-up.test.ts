@@ -4,12 +4,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { must } from '../../../src/runtime/base/index.js';
-import { location } from '../engine/engine-disk.js';
-import { testProbes } from '../probe-table.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimMachine } from './sim-machine.js';
-import { whyNotWhole } from './whole-nodes.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { location } from '../engine/engine-disk.ts';
+import { testProbes } from '../probe-table.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimMachine } from './sim-machine.ts';
+import { whyNotWhole } from './whole-nodes.ts';
 
 const keys = 240;
 const valueBytes = 3_000;

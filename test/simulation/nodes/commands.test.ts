@@ -1,19 +1,19 @@
 /** Conditional writes and increments that leaders check, through lost answers and failovers. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { CallCheck } from '../../../src/network/session/access/session-guard.js';
-import { TransactionRunner } from '../../../src/protocols/transaction/index.js';
-import { RetryTurns } from '../../../src/protocols/transaction/retry-turns.js';
-import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { ShardCommand, ShardService } from '../../../src/store/contract/index.js';
-import { testProbes } from '../probe-table.js';
-import { spyOn } from './call-counts.js';
-import { DirectedCluster } from './directed-cluster.js';
-import { publicStoreOf } from './isolation-user.js';
-import { SimClientProcess } from './sim-client-process.js';
-import type { SimMachine } from './sim-machine.js';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { CallCheck } from '../../../src/network/session/access/session-guard.ts';
+import { TransactionRunner } from '../../../src/protocols/transaction/index.ts';
+import { RetryTurns } from '../../../src/protocols/transaction/retry-turns.ts';
+import { codeOf, KiB, must } from '../../../src/runtime/base/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import type { ShardCommand, ShardService } from '../../../src/store/contract/index.ts';
+import { testProbes } from '../probe-table.ts';
+import { spyOn } from './call-counts.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import { publicStoreOf } from './isolation-user.ts';
+import { SimClientProcess } from './sim-client-process.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 const { kernel } = loadKernel();
 const layout = { shards: 1, snapshotLogBytes: 64 * KiB, segmentBytes: 64 * KiB };

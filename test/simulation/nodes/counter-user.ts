@@ -1,25 +1,25 @@
 /** The workloads `counters` and `meters` of chaos in simulated clients, and their verdicts. */
 
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { Themis } from '../../../src/api/database/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import type { Themis } from '../../../src/api/database/index.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
 import {
   type CounterEntry,
   findWrongSums,
   incrementCounter,
-} from '../../../src/tools/chaos/workloads/counters.js';
+} from '../../../src/tools/chaos/workloads/counters.ts';
 import {
   findWrongMeters,
   type MeterClient,
   type MeterEntry,
   meterEvent,
   storedMeters,
-} from '../../../src/tools/chaos/workloads/meters.js';
-import type { TimedCall } from '../../../src/tools/chaos/workloads/workload.js';
-import { isAbort, rangeOf } from '../../../src/tools/checker/index.js';
-import type { Scheduler } from '../scheduler.js';
-import { publicStoreOf, type UserProcess } from './isolation-user.js';
+} from '../../../src/tools/chaos/workloads/meters.ts';
+import type { TimedCall } from '../../../src/tools/chaos/workloads/workload.ts';
+import { isAbort, rangeOf } from '../../../src/tools/checker/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { publicStoreOf, type UserProcess } from './isolation-user.ts';
 
 export interface CounterDeps {
   readonly scheduler: Scheduler;

@@ -1,8 +1,8 @@
 /** `npm run simulate:counts`: writes the counts of calls into docs/BENCHMARKS.md, and prints them. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { type CountedCall, countCalls, onNodes } from './call-counts.js';
+import { type CountedCall, countCalls, onNodes } from './call-counts.ts';
 
-const page = new URL('../../../../docs/BENCHMARKS.md', import.meta.url);
+const page = new URL('../../../docs/BENCHMARKS.md', import.meta.url);
 const clusters = [
   { nodes: 3, shards: 4 },
   { nodes: 9, shards: 9 },

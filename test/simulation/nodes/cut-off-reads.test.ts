@@ -1,9 +1,9 @@
 /** A node that is cut off, or gets late answers, finds too few fragments. That is no loss. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.js';
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import { DirectedCluster } from './directed-cluster.js';
+import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.ts';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
 
 test('a stream goes on at the next leader when its node is cut off', () => {
   const script = (cluster: DirectedCluster): void => {

@@ -1,22 +1,22 @@
 /** Healthy nodes, three by default, and one client in virtual time, for tests that choose their own faults. */
 
-import type { Themis } from '../../../src/index.js';
-import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
-import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
-import { KiB, must } from '../../../src/runtime/base/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { seedOffset } from '../../fixtures/test-seed.js';
-import { withoutMachine } from '../determinism-guard.js';
-import { SimClock } from '../sim-clock.js';
-import { atTask } from '../simulation.js';
-import { SimulationRun } from '../simulation-run.js';
-import { publicStoreOf } from './isolation-user.js';
-import { nodesSwarmOf } from './nodes-swarm.js';
-import { SimClientProcess } from './sim-client-process.js';
-import { SimLand } from './sim-land.js';
-import { SimLife } from './sim-life.js';
-import { type MachineDeps, SimMachine } from './sim-machine.js';
-import { whyNotVoters } from './whole-nodes.js';
+import type { Themis } from '../../../src/index.ts';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.ts';
+import type { ClusterChange } from '../../../src/protocols/metadata/index.ts';
+import { KiB, must } from '../../../src/runtime/base/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { seedOffset } from '../../fixtures/test-seed.ts';
+import { withoutMachine } from '../determinism-guard.ts';
+import { SimClock } from '../sim-clock.ts';
+import { atTask } from '../simulation.ts';
+import { SimulationRun } from '../simulation-run.ts';
+import { publicStoreOf } from './isolation-user.ts';
+import { nodesSwarmOf } from './nodes-swarm.ts';
+import { SimClientProcess } from './sim-client-process.ts';
+import { SimLand } from './sim-land.ts';
+import { SimLife } from './sim-life.ts';
+import { type MachineDeps, SimMachine } from './sim-machine.ts';
+import { whyNotVoters } from './whole-nodes.ts';
 
 const healthy = {
   ...{ nodes: 3, shards: 4, delayMaxMs: 2, syncMaxMs: 2, computeMaxMs: 0.5, computeDeath: 0 },

@@ -1,12 +1,12 @@
 /** Makes every kind of call of the public API in loops, and fails for one that is overdue. */
 
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { Themis } from '../../../src/api/database/index.js';
-import { codeOf, MiB, messageOf } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { isDefect } from '../../../src/tools/chaos/workloads/workload.js';
-import { rangeOf } from '../../../src/tools/checker/index.js';
-import type { SimulationRun } from '../simulation-run.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import type { Themis } from '../../../src/api/database/index.ts';
+import { codeOf, MiB, messageOf } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { isDefect } from '../../../src/tools/chaos/workloads/workload.ts';
+import { rangeOf } from '../../../src/tools/checker/index.ts';
+import type { SimulationRun } from '../simulation-run.ts';
 
 interface CallContext {
   readonly db: Themis;

@@ -2,9 +2,9 @@
  * An oracle for moves of fragments. After each event it takes the fragments from the indexes of the
  * devices, and tries every loss of nodes and of a zone: no stripe may survive less than it did.
  */
-import type { Manifest } from '../../../src/storage/blob/index.js';
-import type { DeviceSet } from '../../../src/storage/device/index.js';
-import type { DirectedCluster } from './directed-cluster.js';
+import type { Manifest } from '../../../src/storage/blob/index.ts';
+import type { DeviceSet } from '../../../src/storage/device/index.ts';
+import type { DirectedCluster } from './directed-cluster.ts';
 
 interface Copy {
   readonly stripe: string;

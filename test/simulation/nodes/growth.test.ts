@@ -4,9 +4,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import { DirectedCluster } from './directed-cluster.js';
-import { FragmentWatch } from './fragment-watch.js';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import { FragmentWatch } from './fragment-watch.ts';
 
 const keys = Array.from({ length: 6 }, (_, at) => `film ${at}`);
 const filmOf = (key: string) => Buffer.alloc(MiB + 1, key);

@@ -4,11 +4,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { Themis } from '../../../src/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { DirectedCluster } from './directed-cluster.js';
-import { publicStoreOf } from './isolation-user.js';
+import type { Themis } from '../../../src/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import { publicStoreOf } from './isolation-user.ts';
 
 /** Keys of this length fill several commands in each shard. */
 const keys = Array.from({ length: 140 }, (_, at) => `${100 + at}`.padEnd(2_000, '.'));

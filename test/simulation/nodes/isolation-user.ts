@@ -1,18 +1,18 @@
 /** Clients of the public API in a simulated process (isolation/api-client.ts), and their verdict. */
 
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { RemoteThemis, type Themis } from '../../../src/api/database/index.js';
-import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
-import type { Random } from '../../../src/runtime/io/index.js';
-import { ApiClient } from '../../../src/tools/chaos/workloads/api-client.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import { RemoteThemis, type Themis } from '../../../src/api/database/index.ts';
+import type { ProtocolName } from '../../../src/protocols/transaction/index.ts';
+import type { Random } from '../../../src/runtime/io/index.ts';
+import { ApiClient } from '../../../src/tools/chaos/workloads/api-client.ts';
 import {
   type ClientRecord,
   isolationOf,
   judge,
-} from '../../../src/tools/chaos/workloads/observations.js';
-import { mustBeClean } from '../../tools/checker/verdicts.js';
-import type { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
+} from '../../../src/tools/chaos/workloads/observations.ts';
+import { mustBeClean } from '../../tools/checker/verdicts.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
 
 /** The part of a client process that users need; both are null while it is down. */
 export interface UserProcess {

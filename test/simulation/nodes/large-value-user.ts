@@ -3,16 +3,16 @@
  * it opens, and never reads to their end, must cost nobody else anything.
  */
 
-import type { RoutedStore } from '../../../src/cluster/router/index.js';
-import { codeOf, KiB, MiB, messageOf } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
+import type { RoutedStore } from '../../../src/cluster/router/index.ts';
+import { codeOf, KiB, MiB, messageOf } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
 import type {
   HistoryRecorder,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../src/tools/checker/index.js';
-import { isDoubt, isRefusal } from '../engine/engine-client.js';
-import type { Scheduler } from '../scheduler.js';
+} from '../../../src/tools/checker/index.ts';
+import { isDoubt, isRefusal } from '../engine/engine-client.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 export interface LargeValueUserDeps {
   readonly random: RandomStream;

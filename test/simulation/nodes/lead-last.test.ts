@@ -2,9 +2,9 @@
 // long: a simulated cluster for each test
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { must } from '../../../src/runtime/base/index.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimMachine } from './sim-machine.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 /** The metadata shard, and four shards. */
 const groups = [0, 1, 2, 3, 4];

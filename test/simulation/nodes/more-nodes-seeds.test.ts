@@ -1,7 +1,7 @@
 /** More seeds of the kind of nodes-seeds.test.ts. */
 // long: twenty more seeds of some seconds each
 import { test } from 'uvu';
-import { testSeeds } from '../seed-tests.js';
+import { testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   profile: 'nodes',

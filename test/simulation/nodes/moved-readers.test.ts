@@ -4,19 +4,19 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { ClusterValues } from '../../../src/cluster/replica/values/cluster-values.js';
-import { MovableCut } from '../../../src/cluster/router/cuts/movable-cut.js';
-import type { Themis } from '../../../src/index.js';
-import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
-import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { pause } from '../../../src/runtime/io/index.js';
-import { testProbes } from '../probe-table.js';
-import { SimClock } from '../sim-clock.js';
-import { DirectedCluster } from './directed-cluster.js';
-import { SimLife } from './sim-life.js';
-import type { SimMachine } from './sim-machine.js';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { ClusterValues } from '../../../src/cluster/replica/values/cluster-values.ts';
+import { MovableCut } from '../../../src/cluster/router/cuts/movable-cut.ts';
+import type { Themis } from '../../../src/index.ts';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.ts';
+import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { pause } from '../../../src/runtime/io/index.ts';
+import { testProbes } from '../probe-table.ts';
+import { SimClock } from '../sim-clock.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import { SimLife } from './sim-life.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 type Entries = [string, string][];
 type EntryIterator = ReturnType<typeof iteratorOf>;

@@ -3,12 +3,12 @@
  * goes on, and the copy ends, as long as nothing else happens. If the node is away meanwhile, the
  * copy may take its place, until an operator ends it and starts the node again.
  */
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { type EngineDisk, location } from '../engine/engine-disk.js';
-import type { Scheduler } from '../scheduler.js';
-import type { SimClock } from '../sim-clock.js';
-import type { SimLand } from './sim-land.js';
-import type { SimMachine } from './sim-machine.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { type EngineDisk, location } from '../engine/engine-disk.ts';
+import type { Scheduler } from '../scheduler.ts';
+import type { SimClock } from '../sim-clock.ts';
+import type { SimLand } from './sim-land.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 export interface NodeTwinDeps {
   /** Where copies run. It is none of `machines`. */

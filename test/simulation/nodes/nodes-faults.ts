@@ -1,15 +1,15 @@
 /** Faults of machines, of the links between them, and of clients. */
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { damage } from '../disk-damage.js';
-import { type EngineDisk, location } from '../engine/engine-disk.js';
-import type { FaultPlan } from '../fault-plan.js';
-import type { Scheduler } from '../scheduler.js';
-import type { NodeTwin } from './node-twin.js';
-import type { NodesSwarm } from './nodes-swarm.js';
-import type { SimClientProcess } from './sim-client-process.js';
-import type { SimLand } from './sim-land.js';
-import type { SimMachine } from './sim-machine.js';
-import { whyNotVoters } from './whole-nodes.js';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { damage } from '../disk-damage.ts';
+import { type EngineDisk, location } from '../engine/engine-disk.ts';
+import type { FaultPlan } from '../fault-plan.ts';
+import type { Scheduler } from '../scheduler.ts';
+import type { NodeTwin } from './node-twin.ts';
+import type { NodesSwarm } from './nodes-swarm.ts';
+import type { SimClientProcess } from './sim-client-process.ts';
+import type { SimLand } from './sim-land.ts';
+import type { SimMachine } from './sim-machine.ts';
+import { whyNotVoters } from './whole-nodes.ts';
 
 export interface NodesFaultsDeps {
   readonly machines: readonly SimMachine[];

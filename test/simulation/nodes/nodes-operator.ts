@@ -1,16 +1,16 @@
 /** An operator who lets nodes join and leave, moves replicas and splits shards, while clients go on. */
 
-import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
-import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import type { FaultPlan } from '../fault-plan.js';
-import type { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
-import type { NodesSwarm } from './nodes-swarm.js';
-import type { SimLand } from './sim-land.js';
-import { SimLife } from './sim-life.js';
-import type { SimMachine } from './sim-machine.js';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.ts';
+import type { ClusterChange } from '../../../src/protocols/metadata/index.ts';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import type { FaultPlan } from '../fault-plan.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
+import type { NodesSwarm } from './nodes-swarm.ts';
+import type { SimLand } from './sim-land.ts';
+import { SimLife } from './sim-life.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 export interface NodesOperatorDeps {
   readonly machines: readonly SimMachine[];

@@ -5,8 +5,8 @@
 // long: each seed simulates a cluster for seconds
 
 import { test } from 'uvu';
-import { testProbes } from '../probe-table.js';
-import { mustPass, testSeeds } from '../seed-tests.js';
+import { testProbes } from '../probe-table.ts';
+import { mustPass, testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   profile: 'nodes',

@@ -3,25 +3,25 @@
  * the bytes on disk, clients from `openClientStore` on, and all code of the calls between them.
  * Only sockets, disks, threads and time are simulated. engine/ has a whole cluster in one process.
  */
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
 import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-} from '../../../src/tools/checker/index.js';
-import { checkHistory } from '../check-history.js';
-import { checkTwins, scanned, twins } from '../engine/engine-client.js';
-import { location } from '../engine/engine-disk.js';
-import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
-import { SimulationRun } from '../simulation-run.js';
-import { AuditUser } from './audit-user.js';
-import { IsolationHistory } from './isolation-user.js';
-import { NodeTwin } from './node-twin.js';
-import { NodesFaults } from './nodes-faults.js';
-import { NodesOperator } from './nodes-operator.js';
+} from '../../../src/tools/checker/index.ts';
+import { checkHistory } from '../check-history.ts';
+import { checkTwins, scanned, twins } from '../engine/engine-client.ts';
+import { location } from '../engine/engine-disk.ts';
+import type { SimulationOptions, SimulationResult } from '../simulation-result.ts';
+import { SimulationRun } from '../simulation-run.ts';
+import { AuditUser } from './audit-user.ts';
+import { IsolationHistory } from './isolation-user.ts';
+import { NodeTwin } from './node-twin.ts';
+import { NodesFaults } from './nodes-faults.ts';
+import { NodesOperator } from './nodes-operator.ts';
 import {
   fiveSwarmOf,
   leadingLastOf,
@@ -31,14 +31,14 @@ import {
   quietSwarmOf,
   readsSwarmOf,
   twoAwaySwarmOf,
-} from './nodes-swarm.js';
-import { type NodesUser, type UsersDeps, usersOf } from './nodes-users.js';
-import { QuietRounds } from './quiet-rounds.js';
-import { SimClientProcess } from './sim-client-process.js';
-import { SimLand } from './sim-land.js';
-import { addressOf, SimMachine } from './sim-machine.js';
-import { TwoAway } from './two-away.js';
-import { whyNotVoters, whyNotWhole } from './whole-nodes.js';
+} from './nodes-swarm.ts';
+import { type NodesUser, type UsersDeps, usersOf } from './nodes-users.ts';
+import { QuietRounds } from './quiet-rounds.ts';
+import { SimClientProcess } from './sim-client-process.ts';
+import { SimLand } from './sim-land.ts';
+import { addressOf, SimMachine } from './sim-machine.ts';
+import { TwoAway } from './two-away.ts';
+import { whyNotVoters, whyNotWhole } from './whole-nodes.ts';
 
 const livenessMs = 60_000;
 /** Enough for a node to hand over its replicas and the fragments of named values. */

@@ -3,9 +3,9 @@
  * (swarm.ts).
  */
 
-import type { ProtocolName } from '../../../src/protocols/transaction/index.js';
-import { KiB } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
+import type { ProtocolName } from '../../../src/protocols/transaction/index.ts';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
 
 export interface NodesSwarm {
   /** That found the cluster. */

@@ -1,21 +1,21 @@
 /** The workloads of client processes, and their final checks. */
 
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { Random } from '../../../src/runtime/io/index.js';
-import type { CounterEntry } from '../../../src/tools/chaos/workloads/counters.js';
-import type { MeterEntry } from '../../../src/tools/chaos/workloads/meters.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import type { Random } from '../../../src/runtime/io/index.ts';
+import type { CounterEntry } from '../../../src/tools/chaos/workloads/counters.ts';
+import type { MeterEntry } from '../../../src/tools/chaos/workloads/meters.ts';
 import type {
   HistoryRecorder,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../src/tools/checker/index.js';
-import { EngineClient } from '../engine/engine-client.js';
-import type { Scheduler } from '../scheduler.js';
-import { CounterUser } from './counter-user.js';
-import { type IsolationHistory, IsolationUser, type UserProcess } from './isolation-user.js';
-import { LargeValueUser } from './large-value-user.js';
-import type { NodesSwarm } from './nodes-swarm.js';
-import { WatchUser } from './watch-user.js';
+} from '../../../src/tools/checker/index.ts';
+import { EngineClient } from '../engine/engine-client.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { CounterUser } from './counter-user.ts';
+import { type IsolationHistory, IsolationUser, type UserProcess } from './isolation-user.ts';
+import { LargeValueUser } from './large-value-user.ts';
+import type { NodesSwarm } from './nodes-swarm.ts';
+import { WatchUser } from './watch-user.ts';
 
 export interface NodesUser {
   readonly isBusy: boolean;

@@ -1,7 +1,7 @@
 /** Seeds in which commits in one round meet changes of leader and cuts. */
 import { test } from 'uvu';
-import { testProbes } from '../probe-table.js';
-import { testSeeds } from '../seed-tests.js';
+import { testProbes } from '../probe-table.ts';
+import { testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'commits in one round stay strictly serializable', {
   profile: 'one-round',

@@ -1,17 +1,17 @@
 /** Commits at a node that leads all their shards: their cost, their limits, and crashes. */
 import { test as anyTest } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Collection, Themis } from '../../../src/index.js';
-import { openCollection } from '../../../src/modules/collection/index.js';
-import { CallCheck } from '../../../src/network/session/access/session-guard.js';
-import { LeaderTurns } from '../../../src/protocols/transaction/participant/leader-turns.js';
-import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { LogWriter } from '../../../src/storage/wal/log-writer.js';
-import { countCalls, keysOfTwoShards, onNodes, spyOn, transfer } from './call-counts.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimSite } from './scale-simulation.js';
+import type { Collection, Themis } from '../../../src/index.ts';
+import { openCollection } from '../../../src/modules/collection/index.ts';
+import { CallCheck } from '../../../src/network/session/access/session-guard.ts';
+import { LeaderTurns } from '../../../src/protocols/transaction/participant/leader-turns.ts';
+import { Participant } from '../../../src/protocols/transaction/participant/participant.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { LogWriter } from '../../../src/storage/wal/log-writer.ts';
+import { countCalls, keysOfTwoShards, onNodes, spyOn, transfer } from './call-counts.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimSite } from './scale-simulation.ts';
 
 /** An argument selects the tests whose names have it. */
 const test: (name: string, run: () => Promise<void>) => void = (name, run) => {

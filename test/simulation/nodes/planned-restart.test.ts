@@ -4,13 +4,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.js';
-import type { Themis } from '../../../src/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { testProbes } from '../probe-table.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimMachine } from './sim-machine.js';
+import { ReplicaService } from '../../../src/cluster/replica/service/replica-service.ts';
+import type { Themis } from '../../../src/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { testProbes } from '../probe-table.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 const keysOf = (name: string) => Array.from({ length: 6 }, (_, at) => `${name}${'s'.repeat(at)}`);
 

@@ -7,15 +7,15 @@
  *   3  the writes stop, and the third client vanishes, so that the next leader's log stays short
  *   4  the links heal, and no call begins. All calls must end, and no node may keep a wait
  */
-import { harmless, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { EveryCall } from './every-call.js';
-import { publicStoreOf } from './isolation-user.js';
-import type { SimClientProcess } from './sim-client-process.js';
-import type { SimMachine } from './sim-machine.js';
-import type { TwoAwayDeps } from './two-away.js';
-import { whyNotVoters } from './whole-nodes.js';
+import { harmless, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { EveryCall } from './every-call.ts';
+import { publicStoreOf } from './isolation-user.ts';
+import type { SimClientProcess } from './sim-client-process.ts';
+import type { SimMachine } from './sim-machine.ts';
+import type { TwoAwayDeps } from './two-away.ts';
+import { whyNotVoters } from './whole-nodes.ts';
 
 const rounds = 2;
 const livenessMs = 60_000;

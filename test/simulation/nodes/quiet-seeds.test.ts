@@ -2,7 +2,7 @@
 // long: each seed simulates a cluster for seconds
 
 import { test } from 'uvu';
-import { testSeeds } from '../seed-tests.js';
+import { testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'every call ends in time without a later write', {
   profile: 'quiet',

@@ -4,14 +4,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { codeOf, MiB, messageOf, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { location } from '../engine/engine-disk.js';
-import { testProbes } from '../probe-table.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimMachine } from './sim-machine.js';
-import { whyNotWhole } from './whole-nodes.js';
+import { codeOf, MiB, messageOf, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { location } from '../engine/engine-disk.ts';
+import { testProbes } from '../probe-table.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimMachine } from './sim-machine.ts';
+import { whyNotWhole } from './whole-nodes.ts';
 
 const keys = 240;
 /** Only every third key is written after the damage, so the others must come from a peer. */

@@ -4,16 +4,16 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
-import { Deferred, must, type Probe, reachedProbes } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { shuffled } from '../../../src/tools/chaos/workloads/reads.js';
-import { ArchiveOracles, contentsOf } from '../archive/archive-oracles.js';
-import { SimBucket } from '../archive/sim-bucket.js';
-import { testProbes } from '../probe-table.js';
-import type { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
-import { DirectedCluster } from './directed-cluster.js';
+import { Participant } from '../../../src/protocols/transaction/participant/participant.ts';
+import { Deferred, must, type Probe, reachedProbes } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { shuffled } from '../../../src/tools/chaos/workloads/reads.ts';
+import { ArchiveOracles, contentsOf } from '../archive/archive-oracles.ts';
+import { SimBucket } from '../archive/sim-bucket.ts';
+import { testProbes } from '../probe-table.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
+import { DirectedCluster } from './directed-cluster.ts';
 import {
   clientsOf,
   failovers,
@@ -22,8 +22,8 @@ import {
   readWays,
   type Step,
   shards,
-} from './read-only-race.js';
-import { SimLife } from './sim-life.js';
+} from './read-only-race.ts';
+import { SimLife } from './sim-life.ts';
 
 /** The read shard has no write, alone or beside a third shard; or it has a write of another key. */
 const shapes = [[], [2], [3]] as const;

@@ -3,24 +3,24 @@
  * leads them all. A schedule orders its commit, a write of the key, failovers, reads and the pauses
  * of a cut. All calls of a race must be strictly serializable.
  */
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { pauseShards } from '../../../src/cluster/router/cuts/paused-shards.js';
-import type { Themis } from '../../../src/index.js';
-import { fenceKeyOf, type Lease } from '../../../src/protocols/leases/index.js';
-import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
-import { codeOf, Deferred, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import type { PausedShard, ShardService } from '../../../src/store/contract/index.js';
-import { type ClientRecord, judge } from '../../../src/tools/chaos/workloads/observations.js';
-import { readSomehow, storeReads } from '../../../src/tools/chaos/workloads/reads.js';
-import { isAbort, type ListStep, rangeOf } from '../../../src/tools/checker/index.js';
-import { SimClock } from '../sim-clock.js';
-import type { DirectedCluster } from './directed-cluster.js';
-import { publicStoreOf } from './isolation-user.js';
-import { SimClientProcess } from './sim-client-process.js';
-import type { SimMachine } from './sim-machine.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import { pauseShards } from '../../../src/cluster/router/cuts/paused-shards.ts';
+import type { Themis } from '../../../src/index.ts';
+import { fenceKeyOf, type Lease } from '../../../src/protocols/leases/index.ts';
+import { Participant } from '../../../src/protocols/transaction/participant/participant.ts';
+import { codeOf, Deferred, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import type { PausedShard, ShardService } from '../../../src/store/contract/index.ts';
+import { type ClientRecord, judge } from '../../../src/tools/chaos/workloads/observations.ts';
+import { readSomehow, storeReads } from '../../../src/tools/chaos/workloads/reads.ts';
+import { isAbort, type ListStep, rangeOf } from '../../../src/tools/checker/index.ts';
+import { SimClock } from '../sim-clock.ts';
+import type { DirectedCluster } from './directed-cluster.ts';
+import { publicStoreOf } from './isolation-user.ts';
+import { SimClientProcess } from './sim-client-process.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 export const failovers = [
   'hand over the read shard',

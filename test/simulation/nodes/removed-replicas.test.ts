@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { must } from '../../../src/runtime/base/index.js';
-import { DirectedCluster } from './directed-cluster.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
 
 test('a replaced founder deletes the replicas that had moved away', () =>
   DirectedCluster.with(1, (cluster) => {

@@ -1,20 +1,20 @@
 /** Healthy clusters of any size: the cost of a put, and that of an idle second. */
 
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import type { Themis } from '../../../src/index.js';
-import { KiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import { seedOffset } from '../../fixtures/test-seed.js';
-import { location } from '../engine/engine-disk.js';
-import { SimulationRun } from '../simulation-run.js';
-import { publicStoreOf } from './isolation-user.js';
-import { nodesSwarmOf } from './nodes-swarm.js';
-import { SimClientProcess } from './sim-client-process.js';
-import { SimLand } from './sim-land.js';
-import { SimMachine } from './sim-machine.js';
-import { whyNotVoters } from './whole-nodes.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import type { Themis } from '../../../src/index.ts';
+import { KiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import { seedOffset } from '../../fixtures/test-seed.ts';
+import { location } from '../engine/engine-disk.ts';
+import { SimulationRun } from '../simulation-run.ts';
+import { publicStoreOf } from './isolation-user.ts';
+import { nodesSwarmOf } from './nodes-swarm.ts';
+import { SimClientProcess } from './sim-client-process.ts';
+import { SimLand } from './sim-land.ts';
+import { SimMachine } from './sim-machine.ts';
+import { whyNotVoters } from './whole-nodes.ts';
 
 /** Of all nodes together. */
 export interface Cost {

@@ -1,10 +1,10 @@
 /** Compares clusters of several sizes with one of three nodes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { withoutMachine } from '../determinism-guard.js';
-import { atTask } from '../simulation.js';
-import { type ScaleResult, ScaleSimulation } from './scale-simulation.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { withoutMachine } from '../determinism-guard.ts';
+import { atTask } from '../simulation.ts';
+import { type ScaleResult, ScaleSimulation } from './scale-simulation.ts';
 
 const kernel = loadKernel();
 

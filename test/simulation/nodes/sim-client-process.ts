@@ -1,21 +1,21 @@
 /** A process of users: a client of the cluster with a router of its own, which may vanish. */
 
-import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { openClientStore } from '../../../src/api/client/open-client-store.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
+import type { ClientStore } from '../../../src/api/client/client-store.ts';
+import { openClientStore } from '../../../src/api/client/open-client-store.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
 import {
   backgroundFilesOver,
   nodeJsonCalls,
   type RandomStream,
   seededRandom,
   systemNames,
-} from '../../../src/runtime/io/index.js';
-import type { Kernel } from '../../../src/runtime/kernel/index.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import type { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
-import type { SimLand } from './sim-land.js';
-import { SimLife } from './sim-life.js';
+} from '../../../src/runtime/io/index.ts';
+import type { Kernel } from '../../../src/runtime/kernel/index.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
+import type { SimLand } from './sim-land.ts';
+import { SimLife } from './sim-life.ts';
 
 export interface ClientProcessDeps {
   readonly name: string;

@@ -1,11 +1,11 @@
 /** Machines and the links between them, which may be cut one way or both. */
 
-import type { Dial } from '../../../src/network/rpc/index.js';
-import type { ByteServer, RandomStream, ServeBytes } from '../../../src/runtime/io/index.js';
-import type { Scheduler } from '../scheduler.js';
-import type { Trace } from '../trace.js';
-import type { SimLife } from './sim-life.js';
-import { SimSocket, type SocketLinks } from './sim-socket.js';
+import type { Dial } from '../../../src/network/rpc/index.ts';
+import type { ByteServer, RandomStream, ServeBytes } from '../../../src/runtime/io/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import type { Trace } from '../trace.ts';
+import type { SimLife } from './sim-life.ts';
+import { SimSocket, type SocketLinks } from './sim-socket.ts';
 
 export interface LandDeps {
   readonly scheduler: Scheduler;

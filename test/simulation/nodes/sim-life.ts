@@ -1,6 +1,6 @@
 /** One life of a process on a machine: nothing of it acts any more once it was killed. */
-import type { Timers } from '../../../src/runtime/io/index.js';
-import type { SimClock } from '../sim-clock.js';
+import type { Timers } from '../../../src/runtime/io/index.ts';
+import type { SimClock } from '../sim-clock.ts';
 
 export class SimLife {
   /** Name of the machine; that of a node is its address. */

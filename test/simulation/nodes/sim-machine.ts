@@ -1,30 +1,30 @@
 /** A machine with a node on it: its disk outlives the processes that run on it. */
 
-import { GrpcLinks } from '../../../src/api/server/grpc-links.js';
-import type { NodeStoreOptions, RunningNode } from '../../../src/cluster/member/index.js';
-import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
-import type { NodeEngine, NodeMachine } from '../../../src/cluster/replica/index.js';
-import { type ThemisEvent, viewOf } from '../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../src/runtime/config/index.js';
-import { EventLog } from '../../../src/runtime/events/index.js';
+import { GrpcLinks } from '../../../src/api/server/grpc-links.ts';
+import type { NodeStoreOptions, RunningNode } from '../../../src/cluster/member/index.ts';
+import { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.ts';
+import type { NodeEngine, NodeMachine } from '../../../src/cluster/replica/index.ts';
+import { type ThemisEvent, viewOf } from '../../../src/runtime/base/index.ts';
+import { validateOptions } from '../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../src/runtime/events/index.ts';
 import {
   backgroundFilesOver,
   type Network,
   type Random,
   seededRandom,
-} from '../../../src/runtime/io/index.js';
-import type { Archiver } from '../../../src/store/backup/index.js';
-import type { FaultRule } from '../../doubles/index.js';
-import { EngineDisk, location } from '../engine/engine-disk.js';
-import { HealingOracle, type Repair } from '../engine/healing-oracle.js';
-import { NodeDrive } from '../engine/node-drive.js';
-import { type BackendsAround, SimBackends } from '../engine/sim-backends.js';
-import type { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
-import type { NodesSwarm } from './nodes-swarm.js';
-import type { SimLand } from './sim-land.js';
-import { SimLife } from './sim-life.js';
+} from '../../../src/runtime/io/index.ts';
+import type { Archiver } from '../../../src/store/backup/index.ts';
+import type { FaultRule } from '../../doubles/index.ts';
+import { EngineDisk, location } from '../engine/engine-disk.ts';
+import { HealingOracle, type Repair } from '../engine/healing-oracle.ts';
+import { NodeDrive } from '../engine/node-drive.ts';
+import { type BackendsAround, SimBackends } from '../engine/sim-backends.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
+import type { NodesSwarm } from './nodes-swarm.ts';
+import type { SimLand } from './sim-land.ts';
+import { SimLife } from './sim-life.ts';
 
 export interface MachineDeps extends Omit<BackendsAround, 'clock' | 'swarm' | 'repaired'> {
   readonly swarm: NodesSwarm;

@@ -3,8 +3,8 @@
  * the link is cut. Bytes of a killed process still arrive if its machine had accepted them.
  */
 import { EventEmitter } from 'node:events';
-import type { ByteSocket } from '../../../src/runtime/io/index.js';
-import type { SimLife } from './sim-life.js';
+import type { ByteSocket } from '../../../src/runtime/io/index.ts';
+import type { SimLife } from './sim-life.ts';
 
 /** Machines send again what nobody took, after pauses that grow from here to there. */
 const retryMinMs = 50;

@@ -3,13 +3,13 @@
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { NodeStatus } from '../../../src/cluster/member/index.js';
-import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { location } from '../engine/engine-disk.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimMachine } from './sim-machine.js';
-import { whyNotVoters } from './whole-nodes.js';
+import type { NodeStatus } from '../../../src/cluster/member/index.ts';
+import type { ClusterChange } from '../../../src/protocols/metadata/index.ts';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { location } from '../engine/engine-disk.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimMachine } from './sim-machine.ts';
+import { whyNotVoters } from './whole-nodes.ts';
 
 const patienceMs = 600_000;
 const layout = { shards: 1 };

@@ -3,11 +3,11 @@
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimMachine } from './sim-machine.js';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 const keys = Array.from({ length: 8 }, (_, at) => `key${'s'.repeat(at)}`);
 

@@ -3,9 +3,9 @@
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { DirectedCluster } from './directed-cluster.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
 
 const keys = Array.from({ length: 600 }, (_, at) => `key ${1_000 + at}`);
 const unavailable = { code: 'THEMIS_UNAVAILABLE' };

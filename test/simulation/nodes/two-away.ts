@@ -9,17 +9,17 @@
  *
  * A large value is written before step 1 and in step 2; each step reads them.
  */
-import { MiB, must } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import type { Health } from '../../../src/store/contract/index.js';
-import { location } from '../engine/engine-disk.js';
-import type { SimulationRun } from '../simulation-run.js';
-import type { NodesOperator } from './nodes-operator.js';
-import type { NodesSwarm } from './nodes-swarm.js';
-import type { SimClientProcess } from './sim-client-process.js';
-import type { SimLand } from './sim-land.js';
-import type { SimMachine } from './sim-machine.js';
-import { whyNotVoters } from './whole-nodes.js';
+import { MiB, must } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import type { Health } from '../../../src/store/contract/index.ts';
+import { location } from '../engine/engine-disk.ts';
+import type { SimulationRun } from '../simulation-run.ts';
+import type { NodesOperator } from './nodes-operator.ts';
+import type { NodesSwarm } from './nodes-swarm.ts';
+import type { SimClientProcess } from './sim-client-process.ts';
+import type { SimLand } from './sim-land.ts';
+import type { SimMachine } from './sim-machine.ts';
+import { whyNotVoters } from './whole-nodes.ts';
 
 export interface TwoAwayDeps {
   readonly run: SimulationRun;

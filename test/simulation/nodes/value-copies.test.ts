@@ -4,12 +4,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.js';
-import { Deferred, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { ShardRepair } from '../../../src/storage/blob/shard-repair.js';
-import { DirectedCluster } from './directed-cluster.js';
-import type { SimMachine } from './sim-machine.js';
+import { LocalFragments } from '../../../src/cluster/replica/values/local-fragments.ts';
+import { Deferred, MiB, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { ShardRepair } from '../../../src/storage/blob/shard-repair.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 const keys = Array.from({ length: 6 }, (_, at) => `film ${at}`);
 const filmOf = (key: string) => Buffer.alloc(MiB + 1, key);

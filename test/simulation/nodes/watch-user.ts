@@ -3,11 +3,11 @@
  * No fault may end the watch. After a restart of its process it continues at its position.
  */
 
-import type { RoutedStore } from '../../../src/cluster/router/index.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import { isDoubt, isRefusal } from '../engine/engine-client.js';
-import type { Scheduler } from '../scheduler.js';
+import type { RoutedStore } from '../../../src/cluster/router/index.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import { isDoubt, isRefusal } from '../engine/engine-client.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 export interface WatchUserDeps {
   readonly random: RandomStream;

@@ -1,8 +1,8 @@
 /** Invariants of the nodes after all faults are healed. */
 
-import type { NodeStatus, RunningNode } from '../../../src/cluster/member/index.js';
-import { nextPlacement } from '../../../src/protocols/metadata/index.js';
-import type { SimMachine } from './sim-machine.js';
+import type { NodeStatus, RunningNode } from '../../../src/cluster/member/index.ts';
+import { nextPlacement } from '../../../src/protocols/metadata/index.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 type Group = NodeStatus['groups'][number] & { readonly node: number | null };
 

@@ -1,15 +1,15 @@
 /** Reads that followers witness, at leaders that are cut off or deposed. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
-import { typed } from '../../../src/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { testProbes } from '../probe-table.js';
-import { DirectedCluster } from './directed-cluster.js';
-import { publicStoreOf } from './isolation-user.js';
-import { SimClientProcess } from './sim-client-process.js';
-import type { SimMachine } from './sim-machine.js';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.ts';
+import { typed } from '../../../src/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { testProbes } from '../probe-table.ts';
+import { DirectedCluster } from './directed-cluster.ts';
+import { publicStoreOf } from './isolation-user.ts';
+import { SimClientProcess } from './sim-client-process.ts';
+import type { SimMachine } from './sim-machine.ts';
 
 const { kernel } = loadKernel();
 const withShards = (shards: number, script: (cluster: DirectedCluster) => void) => {

@@ -4,12 +4,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.js';
-import { Deferred, MiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { Health } from '../../../src/store/contract/index.js';
-import { DirectedCluster } from './directed-cluster.js';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { ShardTerritory } from '../../../src/cluster/replica/shard/shard-territory.ts';
+import { Deferred, MiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { Health } from '../../../src/store/contract/index.ts';
+import { DirectedCluster } from './directed-cluster.ts';
 
 /** A split of shard 1 moves all of them. */
 const keys = ['film0', 'film1', 'film2'];

@@ -3,11 +3,11 @@
  * exited before it answered. So each saga ends, and its caller receives the outcome.
  */
 
-import type { Sagas } from '../../../src/protocols/saga/index.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
-import type { Scheduler } from '../scheduler.js';
-import { accounts, type LedgerTx, type Transfer } from './saga-ledger.js';
+import type { Sagas } from '../../../src/protocols/saga/index.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../src/runtime/io/index.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { accounts, type LedgerTx, type Transfer } from './saga-ledger.ts';
 
 export interface SagaClientAround {
   readonly name: string;

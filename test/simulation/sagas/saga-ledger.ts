@@ -4,14 +4,14 @@
  * is constant, and the service's records match the sagas.
  */
 
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
 import type {
   SagaDatabase,
   SagaDefinition,
   SagaRecords,
-} from '../../../src/protocols/saga/index.js';
-import type { Attempt } from '../../../src/protocols/transaction/index.js';
-import { assert, bufferOf } from '../../../src/runtime/base/index.js';
+} from '../../../src/protocols/saga/index.ts';
+import type { Attempt } from '../../../src/protocols/transaction/index.ts';
+import { assert, bufferOf } from '../../../src/runtime/base/index.ts';
 
 export interface LedgerTx {
   get(key: string): Promise<number>;

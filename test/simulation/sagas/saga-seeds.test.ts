@@ -1,8 +1,8 @@
 /** Seeds of the profile `sagas`: each saga ends as its caller is told, with every effect once. */
 
 import { test } from 'uvu';
-import { testProbes } from '../probe-table.js';
-import { mustPass, testSeeds } from '../seed-tests.js';
+import { testProbes } from '../probe-table.ts';
+import { mustPass, testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'sagas end with every effect once', {
   profile: 'sagas',

@@ -3,14 +3,14 @@
  * of the profile `engine`. In the end each saga has ended as its caller was told, with every effect
  * once.
  */
-import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
-import { Sagas, silentSagaMeter } from '../../../src/protocols/saga/index.js';
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import type { EngineProcess } from '../engine/engine-process.js';
-import type { EngineSwarm } from '../engine/engine-swarm.js';
-import { ProcessTrial, type StoreTrial, type StoreUser } from '../engine/process-trial.js';
-import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
-import { SagaClient } from './saga-client.js';
+import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.ts';
+import { Sagas, silentSagaMeter } from '../../../src/protocols/saga/index.ts';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import type { EngineProcess } from '../engine/engine-process.ts';
+import type { EngineSwarm } from '../engine/engine-swarm.ts';
+import { ProcessTrial, type StoreTrial, type StoreUser } from '../engine/process-trial.ts';
+import type { SimulationOptions, SimulationResult } from '../simulation-result.ts';
+import { SagaClient } from './saga-client.ts';
 import {
   accounts,
   LedgerService,
@@ -18,7 +18,7 @@ import {
   ledgerDatabase,
   startBalance,
   transferSaga,
-} from './saga-ledger.js';
+} from './saga-ledger.ts';
 
 const clientsMax = 3;
 /** Most of a saga is writes; more of them show little more, and take long. */

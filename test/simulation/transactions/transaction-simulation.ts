@@ -1,9 +1,9 @@
 /** Transactions over a process that is killed, damaged and starved like that of `engine`. */
-import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
-import type { EngineSwarm } from '../engine/engine-swarm.js';
-import { ProcessTrial } from '../engine/process-trial.js';
-import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
-import { TransactionUser } from './transaction-user.js';
+import type { LoadedKernel } from '../../../src/runtime/kernel/index.ts';
+import type { EngineSwarm } from '../engine/engine-swarm.ts';
+import { ProcessTrial } from '../engine/process-trial.ts';
+import type { SimulationOptions, SimulationResult } from '../simulation-result.ts';
+import { TransactionUser } from './transaction-user.ts';
 
 const transactions = 200;
 

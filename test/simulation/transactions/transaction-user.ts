@@ -4,19 +4,19 @@
  * marks in three shards, too, which are equal in the end. Then no shard has a lock or record left.
  */
 
-import type { RoutedStore } from '../../../src/cluster/router/index.js';
-import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { Random, RandomStream } from '../../../src/runtime/io/index.js';
-import type { Anomaly } from '../../../src/tools/checker/index.js';
+import type { RoutedStore } from '../../../src/cluster/router/index.ts';
+import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { Random, RandomStream } from '../../../src/runtime/io/index.ts';
+import type { Anomaly } from '../../../src/tools/checker/index.ts';
 import type {
   WorkloadDatabase,
   WorkloadTransaction,
-} from '../../tools/checker/isolation/database.js';
-import { listAppend } from '../../tools/checker/isolation/list-workloads.js';
-import { mustBeClean } from '../../tools/checker/verdicts.js';
-import type { Scheduler } from '../scheduler.js';
+} from '../../tools/checker/isolation/database.ts';
+import { listAppend } from '../../tools/checker/isolation/list-workloads.ts';
+import { mustBeClean } from '../../tools/checker/verdicts.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 const protocols: readonly ProtocolName[] = ['three-phase', 'three-phase', 'two-phase'];
 const clients = 12;

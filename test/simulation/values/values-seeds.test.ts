@@ -3,7 +3,7 @@
  * everything is whole in the end.
  */
 import { test } from 'uvu';
-import { testSeeds } from '../seed-tests.js';
+import { testSeeds } from '../seed-tests.ts';
 
 testSeeds(test, 'values read right and heal', {
   profile: 'values',

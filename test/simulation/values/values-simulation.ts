@@ -5,27 +5,27 @@
  * read gives the right bytes or a typed error, and in the end all is whole.
  */
 
-import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../src/runtime/config/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
+import { codeOf, KiB, must } from '../../../src/runtime/base/index.ts';
+import { validateOptions } from '../../../src/runtime/config/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
 import {
   type LoadedCodingKernel,
   type LoadedKernel,
   loadCodingKernel,
-} from '../../../src/runtime/kernel/index.js';
-import { takeOverDevices } from '../../../src/storage/device/index.js';
-import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { identityIn } from '../../../src/store/core/folder/folder.js';
-import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
-import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
-import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
-import { copyFolder, rot } from '../../storage/device/device-damage.js';
-import { FolderLocks } from '../../storage/device/device-fixture.js';
-import { Scheduler } from '../scheduler.js';
-import { SimClock } from '../sim-clock.js';
-import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
-import { Trace } from '../trace.js';
-import type { ValuesSwarm } from './values-swarm.js';
+} from '../../../src/runtime/kernel/index.ts';
+import { takeOverDevices } from '../../../src/storage/device/index.ts';
+import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.ts';
+import { identityIn } from '../../../src/store/core/folder/folder.ts';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.ts';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.ts';
+import { MemoryFileSystem, MemoryStores } from '../../doubles/index.ts';
+import { copyFolder, rot } from '../../storage/device/device-damage.ts';
+import { FolderLocks } from '../../storage/device/device-fixture.ts';
+import { Scheduler } from '../scheduler.ts';
+import { SimClock } from '../sim-clock.ts';
+import type { SimulationOptions, SimulationResult } from '../simulation-result.ts';
+import { Trace } from '../trace.ts';
+import type { ValuesSwarm } from './values-swarm.ts';
 
 /** Contents of the disks and of LevelDB, with the entries that a reader must find. */
 interface Machine {

@@ -4,18 +4,18 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { type FileSystem, seededRandom } from '../../../src/runtime/io/index.js';
-import { loadCodingKernel } from '../../../src/runtime/kernel/index.js';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { type FileSystem, seededRandom } from '../../../src/runtime/io/index.ts';
+import { loadCodingKernel } from '../../../src/runtime/kernel/index.ts';
 import {
   BlobStore,
   decodeManifest,
   durableCode,
   inlineCompute,
   TaskContext,
-} from '../../../src/storage/blob/index.js';
-import { DeviceSet } from '../../../src/storage/device/index.js';
+} from '../../../src/storage/blob/index.ts';
+import { DeviceSet } from '../../../src/storage/device/index.ts';
 import {
   type CrashChoice,
   crashPointOperations,
@@ -23,10 +23,10 @@ import {
   ManualClock,
   MemoryFileSystem,
   memoryTimers,
-} from '../../doubles/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { clusterId, FolderLocks, inlineThreads, kernel, nodeId } from '../device/device-fixture.js';
-import { key, randomValue } from './blob-fixture.js';
+} from '../../doubles/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { clusterId, FolderLocks, inlineThreads, kernel, nodeId } from '../device/device-fixture.ts';
+import { key, randomValue } from './blob-fixture.ts';
 
 const coding = loadCodingKernel({}).kernel;
 const code = durableCode({ data: 2, parity: 1 });

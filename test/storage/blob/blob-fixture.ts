@@ -1,10 +1,10 @@
 /** A store of large values over twins: devices in memory, tasks inline, a clock that is moved. */
-import { MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import type { BlobStoreDeps } from '../../../src/storage/blob/blob-store.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
+import type { BlobStoreDeps } from '../../../src/storage/blob/blob-store.ts';
 import {
   type BlobCompute,
   BlobStore,
@@ -13,11 +13,11 @@ import {
   inlineCompute,
   type Manifest,
   TaskContext,
-} from '../../../src/storage/blob/index.js';
-import type { Code } from '../../../src/storage/blob/redundancy.js';
-import type { FragmentName } from '../../../src/storage/device/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { TwinDevices } from './twin-devices.js';
+} from '../../../src/storage/blob/index.ts';
+import type { Code } from '../../../src/storage/blob/redundancy.ts';
+import type { FragmentName } from '../../../src/storage/device/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { TwinDevices } from './twin-devices.ts';
 
 export const clusterId = Uint8Array.from({ length: 16 }, (_, i) => i + 1);
 export const key = new TextEncoder().encode('key');

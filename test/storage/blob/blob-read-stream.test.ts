@@ -1,13 +1,13 @@
 /** Streams out: in order, whatever order answers come in, and only a few stripes ahead. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { partsOfRange, readInChunks } from '../../../src/storage/blob/blob-read-stream.js';
-import type { Manifest } from '../../../src/storage/blob/manifest.js';
-import { layoutOf, type StripeRange } from '../../../src/storage/blob/stripe-layout.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { settled } from './blob-fixture.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { partsOfRange, readInChunks } from '../../../src/storage/blob/blob-read-stream.ts';
+import type { Manifest } from '../../../src/storage/blob/manifest.ts';
+import { layoutOf, type StripeRange } from '../../../src/storage/blob/stripe-layout.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { settled } from './blob-fixture.ts';
 
 const length = 41 * MiB;
 const manifest: Manifest = {

@@ -1,16 +1,16 @@
 /** Reading tasks: what waits shares one, late ones are hedged around the device that is stuck. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 import {
   type BlobCompute,
   type BlobTasks,
   inlineCompute,
-} from '../../../src/storage/blob/blob-tasks.js';
-import type { ReadArgument } from '../../../src/storage/blob/read-pieces.js';
-import type { TaskContext } from '../../../src/storage/blob/task-context.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
+} from '../../../src/storage/blob/blob-tasks.ts';
+import type { ReadArgument } from '../../../src/storage/blob/read-pieces.ts';
+import type { TaskContext } from '../../../src/storage/blob/task-context.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
 import {
   fixture,
   key,
@@ -20,7 +20,7 @@ import {
   settled,
   small,
   watched,
-} from './blob-fixture.js';
+} from './blob-fixture.ts';
 
 /** Reading tasks that run when the test says so. */
 class HeldReads {

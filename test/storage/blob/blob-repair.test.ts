@@ -4,23 +4,23 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { unmetered, type WorkMeter } from '../../../src/runtime/background/index.js';
-import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/blob-ports.js';
-import { repairStripes } from '../../../src/storage/blob/blob-repair.js';
-import type { BlobCompute } from '../../../src/storage/blob/blob-tasks.js';
-import { DeviceFragmentHosts } from '../../../src/storage/blob/device-fragment-hosts.js';
-import type { Manifest } from '../../../src/storage/blob/manifest.js';
-import type { FragmentFinding } from '../../../src/storage/blob/read-pieces.js';
+import { unmetered, type WorkMeter } from '../../../src/runtime/background/index.ts';
+import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
+import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/blob-ports.ts';
+import { repairStripes } from '../../../src/storage/blob/blob-repair.ts';
+import type { BlobCompute } from '../../../src/storage/blob/blob-tasks.ts';
+import { DeviceFragmentHosts } from '../../../src/storage/blob/device-fragment-hosts.ts';
+import type { Manifest } from '../../../src/storage/blob/manifest.ts';
+import type { FragmentFinding } from '../../../src/storage/blob/read-pieces.ts';
 import type {
   ReadBackArgument,
   RebuildArgument,
-} from '../../../src/storage/blob/rebuild-stripes.js';
-import { defineRepairMetrics } from '../../../src/storage/blob/repair-metrics.js';
-import type { FragmentLocation, FragmentName } from '../../../src/storage/device/index.js';
+} from '../../../src/storage/blob/rebuild-stripes.ts';
+import { defineRepairMetrics } from '../../../src/storage/blob/repair-metrics.ts';
+import type { FragmentLocation, FragmentName } from '../../../src/storage/device/index.ts';
 
 const manifest: Manifest = {
   blob: 7,

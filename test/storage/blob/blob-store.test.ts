@@ -5,9 +5,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
+import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
 import {
   type Fixture,
   fixture,
@@ -16,7 +16,7 @@ import {
   randomValue,
   small,
   twoStripes,
-} from './blob-fixture.js';
+} from './blob-fixture.ts';
 
 test('values of many lengths come back, by read, by readSync and in a stream', async () => {
   const { store } = fixture();

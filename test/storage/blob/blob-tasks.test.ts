@@ -1,10 +1,10 @@
 /** The tasks as threads run them: answers that cross a border, the same as inline. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { outcomeValue } from '../../../src/runtime/pool/index.js';
-import { inlineCompute, runBlobTask } from '../../../src/storage/blob/index.js';
-import { randomValue, small } from './blob-fixture.js';
-import { planRange, storedValue } from './piece-fixture.js';
+import { outcomeValue } from '../../../src/runtime/pool/index.ts';
+import { inlineCompute, runBlobTask } from '../../../src/storage/blob/index.ts';
+import { randomValue, small } from './blob-fixture.ts';
+import { planRange, storedValue } from './piece-fixture.ts';
 
 const value = randomValue(small);
 

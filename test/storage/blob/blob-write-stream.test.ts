@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
-import { fixture, key, put, randomValue, settled, watched } from './blob-fixture.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { fixture, key, put, randomValue, settled, watched } from './blob-fixture.ts';
 
 /** One data fragment a stripe and little parity: stripes of 4 MiB, quick to code. */
 const code = { data: 2, parity: 1 };

@@ -1,8 +1,8 @@
 /** One value: when it is acknowledged, what slow devices cost, and that nothing stays of what fails. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../src/runtime/config/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
 import {
   fixture,
   key,
@@ -13,7 +13,7 @@ import {
   small,
   twoStripes,
   watched,
-} from './blob-fixture.js';
+} from './blob-fixture.ts';
 
 const tickMs = limits.blobGraceMs / 2;
 

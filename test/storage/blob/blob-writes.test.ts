@@ -1,10 +1,10 @@
 /** All that is written: what is refused early, who waits for memory, and closing in between. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { fixture, key, put, randomValue, settled, small, watched } from './blob-fixture.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { fixture, key, put, randomValue, settled, small, watched } from './blob-fixture.ts';
 
 const tickMs = limits.blobGraceMs / 2;
 

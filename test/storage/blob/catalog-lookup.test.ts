@@ -1,7 +1,7 @@
 /** Concurrent lookups share one read of the catalog. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CatalogLookup } from '../../../src/storage/blob/catalog-lookup.js';
+import { CatalogLookup } from '../../../src/storage/blob/catalog-lookup.ts';
 
 test('blobs that are gone cost no further read', async () => {
   const bytes = Buffer.alloc(1);

@@ -1,8 +1,8 @@
 /** A catalog of blobs of one stripe under 1 + 1, whose values are never read. */
 
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { encodeManifest } from '../../../src/storage/blob/manifest.js';
-import type { BlobEntry } from '../../../src/storage/state/index.js';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { encodeManifest } from '../../../src/storage/blob/manifest.ts';
+import type { BlobEntry } from '../../../src/storage/state/index.ts';
 
 /** Up to `count` of the blobs, ascending, behind `after`. */
 export function listBlobs(blobs: readonly number[], after: number, count: number): BlobEntry[] {

@@ -5,21 +5,21 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis, type ThemisOptions } from '../../../src/index.js';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { compressStripe, decompressFrames } from '../../../src/storage/blob/frames.js';
-import { decodeManifest, encodeManifest, lengthOf } from '../../../src/storage/blob/manifest.js';
+import { open, type Themis, type ThemisOptions } from '../../../src/index.ts';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { compressStripe, decompressFrames } from '../../../src/storage/blob/frames.ts';
+import { decodeManifest, encodeManifest, lengthOf } from '../../../src/storage/blob/manifest.ts';
 import {
   fillSlot,
   frameBytes,
   layoutOf,
   slotBytes,
   stripeLength,
-} from '../../../src/storage/blob/stripe-layout.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+} from '../../../src/storage/blob/stripe-layout.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const { kernel } = loadKernel({ force: undefined });
 const portable = loadKernel({ force: 'portable' }).kernel;

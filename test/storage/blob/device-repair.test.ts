@@ -4,9 +4,9 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { RepairJob, RepairRequest } from '../../../src/storage/blob/index.js';
-import type { PlainStore } from '../../../src/store/core/plain/plain-store.js';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { RepairJob, RepairRequest } from '../../../src/storage/blob/index.ts';
+import type { PlainStore } from '../../../src/store/core/plain/plain-store.ts';
 import {
   bytesOf,
   finished,
@@ -15,9 +15,9 @@ import {
   type OpenedStore,
   openOn,
   textOf,
-} from '../../crash/memory-machine.js';
-import type { MemoryFileSystem } from '../../doubles/index.js';
-import { copyFolder, rot } from '../device/device-damage.js';
+} from '../../crash/memory-machine.ts';
+import type { MemoryFileSystem } from '../../doubles/index.ts';
+import { copyFolder, rot } from '../device/device-damage.ts';
 
 const paths = [0, 1, 2, 3, 4, 5].map((n) => `/drive-${n}`);
 const options = {

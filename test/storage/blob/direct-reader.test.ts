@@ -1,11 +1,11 @@
 /** The short way for reads: what goes it, what is left to the long way, and what is never told. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { DirectReader, tasksMax } from '../../../src/storage/blob/direct-reader.js';
-import { stripeRanges } from '../../../src/storage/blob/stripe-layout.js';
-import { memoryTimers } from '../../doubles/index.js';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { DirectReader, tasksMax } from '../../../src/storage/blob/direct-reader.ts';
+import { stripeRanges } from '../../../src/storage/blob/stripe-layout.ts';
+import { memoryTimers } from '../../doubles/index.ts';
 import {
   clusterId,
   type Fixture,
@@ -15,8 +15,8 @@ import {
   randomValue,
   settled,
   small,
-} from './blob-fixture.js';
-import { TwinReads } from './twin-reads.js';
+} from './blob-fixture.ts';
+import { TwinReads } from './twin-reads.ts';
 
 interface Direct extends Fixture {
   readonly reads: TwinReads;

@@ -1,16 +1,16 @@
 /** Encoding in place: fragments that readers accept, parity that the oracle computes, zeros behind. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../src/runtime/config/index.js';
-import { Coder, portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
-import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import { encodeStripes } from '../../../src/storage/blob/encode-stripes.js';
-import { fragmentLength, slotBytes, strideOf } from '../../../src/storage/blob/stripe-layout.js';
-import { TaskContext } from '../../../src/storage/blob/task-context.js';
-import { decodeFragment, placeFragment } from '../../../src/storage/device/fragment.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { clusterId, randomValue } from './blob-fixture.js';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { Coder, portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.ts';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
+import { encodeStripes } from '../../../src/storage/blob/encode-stripes.ts';
+import { fragmentLength, slotBytes, strideOf } from '../../../src/storage/blob/stripe-layout.ts';
+import { TaskContext } from '../../../src/storage/blob/task-context.ts';
+import { decodeFragment, placeFragment } from '../../../src/storage/device/fragment.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { clusterId, randomValue } from './blob-fixture.ts';
 
 const nonce = Uint8Array.of(8, 7, 6, 5, 4, 3, 2, 1);
 const page = limits.blockBytes;

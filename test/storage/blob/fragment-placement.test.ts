@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nowhere, placeFragments } from '../../../src/storage/blob/fragment-placement.js';
-import { durableCode } from '../../../src/storage/blob/redundancy.js';
-import * as fc from '../../fixtures/properties.js';
+import { nowhere, placeFragments } from '../../../src/storage/blob/fragment-placement.ts';
+import { durableCode } from '../../../src/storage/blob/redundancy.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('fragments lie on distinct usable devices, or there is no placement at all', async () => {
   const numbers = fc.uniqueArray(fc.nat(300), { maxLength: 20 });

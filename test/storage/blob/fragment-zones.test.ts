@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOfCluster } from '../../../src/cluster/replica/values/cluster-code.js';
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
-import { DeviceChoice } from '../../../src/storage/blob/device-choice.js';
-import type { FragmentCopy } from '../../../src/storage/blob/fragment-hosts.js';
-import type { Manifest } from '../../../src/storage/blob/manifest.js';
-import { chooseTargets, planValue } from '../../../src/storage/blob/stripe-plan.js';
-import { type StripeDeps, StripeWrite } from '../../../src/storage/blob/stripe-write.js';
-import * as fc from '../../fixtures/properties.js';
-import { layouts, leastLosses, lossesOf, shapeOf } from '../../fixtures/zone-layouts.js';
+import { codeOfCluster } from '../../../src/cluster/replica/values/cluster-code.ts';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { DeviceChoice } from '../../../src/storage/blob/device-choice.ts';
+import type { FragmentCopy } from '../../../src/storage/blob/fragment-hosts.ts';
+import type { Manifest } from '../../../src/storage/blob/manifest.ts';
+import { chooseTargets, planValue } from '../../../src/storage/blob/stripe-plan.ts';
+import { type StripeDeps, StripeWrite } from '../../../src/storage/blob/stripe-write.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { layouts, leastLosses, lossesOf, shapeOf } from '../../fixtures/zone-layouts.ts';
 
 function codeOf(layout: string, replicas = 3) {
   return codeOfCluster(shapeOf(layout, replicas));

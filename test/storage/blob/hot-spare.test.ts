@@ -1,11 +1,11 @@
 /** Failed devices and who takes their place: after the grace, a spare, or the own folder again. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/blob-ports.js';
-import { HotSpares } from '../../../src/storage/blob/hot-spare.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { RepairDevices, RepairDeviceView } from '../../../src/storage/blob/blob-ports.ts';
+import { HotSpares } from '../../../src/storage/blob/hot-spare.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 type View = { -readonly [K in keyof RepairDeviceView]: RepairDeviceView[K] };
 

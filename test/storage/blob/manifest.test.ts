@@ -2,18 +2,18 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GiB, KiB, MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { decodeManifest, type Manifest } from '../../../src/storage/blob/index.js';
+import { GiB, KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { decodeManifest, type Manifest } from '../../../src/storage/blob/index.ts';
 import {
   checkBlobLength,
   encodeManifest,
   manifestBytes,
-} from '../../../src/storage/blob/manifest.js';
-import { layoutOf, stripeCount } from '../../../src/storage/blob/stripe-layout.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/storage/blob/manifest.ts';
+import { layoutOf, stripeCount } from '../../../src/storage/blob/stripe-layout.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 function manifestOf(data: number, parity: number, length: number, blob = 2 ** 33 + 5): Manifest {
   const layout = layoutOf({ data, parity }, length);

@@ -1,19 +1,19 @@
 /** Pieces of a stored value, planned into a slab of their own, and read. */
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import { type Manifest, TaskContext } from '../../../src/storage/blob/index.js';
-import { PathTable, type PiecePlan, planPiece } from '../../../src/storage/blob/piece-plan.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
+import { type Manifest, TaskContext } from '../../../src/storage/blob/index.ts';
+import { PathTable, type PiecePlan, planPiece } from '../../../src/storage/blob/piece-plan.ts';
 import {
   type PieceResult,
   pieceBytes,
   pieceLayout,
   type ReadArgument,
-} from '../../../src/storage/blob/read-pieces.js';
-import { stripeLength, stripeRanges } from '../../../src/storage/blob/stripe-layout.js';
-import { clusterId, fixture, manifestOf, put } from './blob-fixture.js';
-import type { TwinDevices } from './twin-devices.js';
+} from '../../../src/storage/blob/read-pieces.ts';
+import { stripeLength, stripeRanges } from '../../../src/storage/blob/stripe-layout.ts';
+import { clusterId, fixture, manifestOf, put } from './blob-fixture.ts';
+import type { TwinDevices } from './twin-devices.ts';
 
 export interface Stored {
   readonly devices: TwinDevices;

@@ -1,24 +1,24 @@
 /** What repair does in threads: every way to lose two of six is made anew, bit for bit. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import { stripeToCheck } from '../../../src/storage/blob/device-fragment-hosts.js';
-import type { Manifest } from '../../../src/storage/blob/index.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
+import { stripeToCheck } from '../../../src/storage/blob/device-fragment-hosts.ts';
+import type { Manifest } from '../../../src/storage/blob/index.ts';
 import {
   type PlannedStripe,
   readBack,
   rebuildStripes,
   stripesToRebuild,
   verifyFragments,
-} from '../../../src/storage/blob/rebuild-stripes.js';
-import { slotBytes } from '../../../src/storage/blob/stripe-layout.js';
-import { TaskContext } from '../../../src/storage/blob/task-context.js';
-import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { clusterId, fixture, manifestOf, put, randomValue } from './blob-fixture.js';
+} from '../../../src/storage/blob/rebuild-stripes.ts';
+import { slotBytes } from '../../../src/storage/blob/stripe-layout.ts';
+import { TaskContext } from '../../../src/storage/blob/task-context.ts';
+import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { clusterId, fixture, manifestOf, put, randomValue } from './blob-fixture.ts';
 
 const width = 6;
 const lengths = [300_001, 70_000, 700_000];

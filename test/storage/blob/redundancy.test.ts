@@ -1,9 +1,9 @@
 /** Redundancy: what each mode means as a code, what is refused, and which rule a key falls under. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { limits, type RedundancyOption, redundancyOf } from '../../../src/runtime/config/index.js';
-import { codeOfRedundancy, durableCode, RedundancyRules } from '../../../src/storage/blob/index.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { limits, type RedundancyOption, redundancyOf } from '../../../src/runtime/config/index.ts';
+import { codeOfRedundancy, durableCode, RedundancyRules } from '../../../src/storage/blob/index.ts';
 
 function isRefused(act: () => unknown): boolean {
   try {

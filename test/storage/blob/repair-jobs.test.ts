@@ -1,10 +1,10 @@
 /** Jobs: their progress, their result and their bound. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, ThemisError, Waiters } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { RepairJobs } from '../../../src/storage/blob/repair-jobs.js';
-import { ManualClock } from '../../doubles/index.js';
+import { codeOf, ThemisError, Waiters } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { RepairJobs } from '../../../src/storage/blob/repair-jobs.ts';
+import { ManualClock } from '../../doubles/index.ts';
 
 const scrub = { kind: 'scrub' } as const;
 

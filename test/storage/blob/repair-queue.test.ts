@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { RepairQueue } from '../../../src/storage/blob/repair-queue.js';
-import * as fc from '../../fixtures/properties.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { RepairQueue } from '../../../src/storage/blob/repair-queue.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 interface Expected {
   spare: number;

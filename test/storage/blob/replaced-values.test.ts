@@ -1,10 +1,10 @@
 /** The budget of the large values that are kept for watches. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../src/runtime/config/index.js';
-import { ReplacedValues, replacedBytesMax } from '../../../src/storage/blob/index.js';
-import type { DeviceView } from '../../../src/storage/device/index.js';
-import { pass, virtualTimers } from '../../fixtures/virtual-runtime.js';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { ReplacedValues, replacedBytesMax } from '../../../src/storage/blob/index.ts';
+import type { DeviceView } from '../../../src/storage/device/index.ts';
+import { pass, virtualTimers } from '../../fixtures/virtual-runtime.ts';
 
 test('the earliest puts leave first, and values follow a budget that shrinks', async () => {
   let bytesMax = 30;

@@ -1,11 +1,11 @@
 /** A requested scrub takes several stripes a step, within bounds, and misses none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { slotBytesOf } from '../../../src/storage/blob/device-fragment-hosts.js';
-import { scrubBatches } from '../../../src/storage/blob/device-repair.js';
-import { decodeManifest, type RepairJob, stripeCount } from '../../../src/storage/blob/index.js';
+import { KiB, MiB, must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { slotBytesOf } from '../../../src/storage/blob/device-fragment-hosts.ts';
+import { scrubBatches } from '../../../src/storage/blob/device-repair.ts';
+import { decodeManifest, type RepairJob, stripeCount } from '../../../src/storage/blob/index.ts';
 import {
   damages,
   freshDisk,
@@ -15,8 +15,8 @@ import {
   startScrub,
   until,
   whyNotWhole,
-} from '../../crash/repair-world.js';
-import { kernel } from '../device/device-fixture.js';
+} from '../../crash/repair-world.ts';
+import { kernel } from '../device/device-fixture.ts';
 
 const paths = ['/dev/a', '/dev/b', '/dev/c'];
 const options = { code: { data: 2, parity: 1 }, paths, volumeBytes: 8 * MiB };

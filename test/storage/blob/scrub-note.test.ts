@@ -1,16 +1,16 @@
 /** The scrub's note: what is written is read, and anything else means that a pass begins anew. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
 import {
   decodeScrubNote,
   encodeScrubNote,
   readScrubNote,
   writeScrubNote,
-} from '../../../src/storage/blob/scrub-note.js';
-import { TaskContext } from '../../../src/storage/blob/task-context.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
+} from '../../../src/storage/blob/scrub-note.ts';
+import { TaskContext } from '../../../src/storage/blob/task-context.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
 
 const clusterId = Uint8Array.from({ length: 16 }, (_, i) => i);
 const place = { directory: '/data', clusterId };

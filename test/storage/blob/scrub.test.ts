@@ -1,10 +1,10 @@
 /** The scrub: at its rate, faster once it found damage, from where it was, and to the end. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../src/runtime/config/index.js';
-import { Scrub } from '../../../src/storage/blob/scrub.js';
-import type { ScrubNote } from '../../../src/storage/blob/scrub-note.js';
-import { backgroundOn, ManualClock, memoryTimers } from '../../doubles/index.js';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { Scrub } from '../../../src/storage/blob/scrub.ts';
+import type { ScrubNote } from '../../../src/storage/blob/scrub-note.ts';
+import { backgroundOn, ManualClock, memoryTimers } from '../../doubles/index.ts';
 
 const blobs = [1, 2, 3, 4, 5, 6].map((n) => 2 ** 32 + n);
 const stripeBytes = 100_000;

@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { spareLabel, spareLabels } from '../../../src/storage/blob/repair-metrics.js';
+import { spareLabel, spareLabels } from '../../../src/storage/blob/repair-metrics.ts';
 import {
   healthReport,
   type ShardFacts,
   statusCodes,
-} from '../../../src/storage/blob/shard-health-report.js';
+} from '../../../src/storage/blob/shard-health-report.ts';
 
 const either = [false, true];
 const allFacts = [[], [0], [2, 1], [-1], [1, -2]].flatMap((spares) =>

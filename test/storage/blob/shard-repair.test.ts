@@ -3,21 +3,21 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { EventLog } from '../../../src/runtime/events/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../src/runtime/events/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { MetricsArena } from '../../../src/runtime/telemetry/index.ts';
 import {
   defineRepairMetrics,
   type FragmentHosts,
   ShardRepair,
   SharedSlab,
-} from '../../../src/storage/blob/index.js';
-import { allBlobs } from '../../../src/storage/blob/repair-watch.js';
-import { backgroundOn, ManualClock, memoryTimers } from '../../doubles/index.js';
-import { listBlobs } from './catalog-twin.js';
+} from '../../../src/storage/blob/index.ts';
+import { allBlobs } from '../../../src/storage/blob/repair-watch.ts';
+import { backgroundOn, ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { listBlobs } from './catalog-twin.ts';
 
 /** Values of 1+1 with the numbers 1 to `count`; fragment n lies on place n. */
 function shardOf(count: number) {

@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { SlabAllocator } from '../../../src/storage/blob/slab-allocator.js';
-import * as fc from '../../fixtures/properties.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { SlabAllocator } from '../../../src/storage/blob/slab-allocator.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const page = limits.blockBytes;
 

@@ -1,13 +1,13 @@
 /** The queue of stripes to encode: its bounds, and failed tasks. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { Slab } from '../../../src/runtime/kernel/index.js';
-import type { BlobCompute, BlobTasks } from '../../../src/storage/blob/blob-tasks.js';
-import type { EncodeArgument } from '../../../src/storage/blob/encode-stripes.js';
-import { StripeEncoder } from '../../../src/storage/blob/stripe-encoder.js';
-import { clusterId, settled } from './blob-fixture.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { Slab } from '../../../src/runtime/kernel/index.ts';
+import type { BlobCompute, BlobTasks } from '../../../src/storage/blob/blob-tasks.ts';
+import type { EncodeArgument } from '../../../src/storage/blob/encode-stripes.ts';
+import { StripeEncoder } from '../../../src/storage/blob/stripe-encoder.ts';
+import { clusterId, settled } from './blob-fixture.ts';
 
 interface Task {
   readonly argument: EncodeArgument;

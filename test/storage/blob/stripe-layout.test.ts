@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, KiB, MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { isThemisError, KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 import {
   type BlobLayout,
   fragmentLength,
@@ -15,8 +15,8 @@ import {
   stripeCount,
   stripeLength,
   stripeRanges,
-} from '../../../src/storage/blob/stripe-layout.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/storage/blob/stripe-layout.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const page = limits.blockBytes;
 const codes = fc

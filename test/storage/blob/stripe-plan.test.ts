@@ -1,9 +1,9 @@
 /** Which copies count, stay and go, and where missing fragments are rebuilt. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FragmentCopy } from '../../../src/storage/blob/fragment-hosts.js';
-import type { Manifest } from '../../../src/storage/blob/manifest.js';
-import { chooseTargets, planStripe, planValue } from '../../../src/storage/blob/stripe-plan.js';
+import type { FragmentCopy } from '../../../src/storage/blob/fragment-hosts.ts';
+import type { Manifest } from '../../../src/storage/blob/manifest.ts';
+import { chooseTargets, planStripe, planValue } from '../../../src/storage/blob/stripe-plan.ts';
 
 const states = { '': 'sound', L: 'leaving', D: 'damaged', O: 'offline' } as const;
 

@@ -1,13 +1,13 @@
 /** One stripe: devices that refuse, others that step in, and when it is not enough. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { DeviceChoice } from '../../../src/storage/blob/device-choice.js';
-import { durableCode } from '../../../src/storage/blob/redundancy.js';
-import { StripeWrite } from '../../../src/storage/blob/stripe-write.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { fixture, key, randomValue, settled, small, twoStripes } from './blob-fixture.js';
-import { TwinDevices } from './twin-devices.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { DeviceChoice } from '../../../src/storage/blob/device-choice.ts';
+import { durableCode } from '../../../src/storage/blob/redundancy.ts';
+import { StripeWrite } from '../../../src/storage/blob/stripe-write.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { fixture, key, randomValue, settled, small, twoStripes } from './blob-fixture.ts';
+import { TwinDevices } from './twin-devices.ts';
 
 test('a device that fails in mid-write: enough are left, the rest goes to repair', async () => {
   const { store, devices, missing } = fixture();

@@ -1,15 +1,15 @@
 /** Reads that return with the value: the same bytes, damage and errors as those of threads. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import { SharedSlab } from '../../../src/storage/blob/shared-slab.js';
-import { SyncReader } from '../../../src/storage/blob/sync-reader.js';
-import type { FragmentName } from '../../../src/storage/device/index.js';
-import { clusterId, fixture, manifestOf, put, randomValue, small } from './blob-fixture.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
+import { SharedSlab } from '../../../src/storage/blob/shared-slab.ts';
+import { SyncReader } from '../../../src/storage/blob/sync-reader.ts';
+import type { FragmentName } from '../../../src/storage/device/index.ts';
+import { clusterId, fixture, manifestOf, put, randomValue, small } from './blob-fixture.ts';
 
 async function reader() {
   const { store, devices } = fixture();

@@ -1,11 +1,11 @@
 /** What a task's thread keeps: one slab under its id, coders by code, scratch that grows. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
-import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import { TaskContext } from '../../../src/storage/blob/task-context.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { clusterId } from './blob-fixture.js';
+import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.ts';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.ts';
+import { TaskContext } from '../../../src/storage/blob/task-context.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { clusterId } from './blob-fixture.ts';
 
 function setting(): TaskContext {
   return new TaskContext({ fileSystem: new MemoryFileSystem(), kernel, coding: portableCoding });

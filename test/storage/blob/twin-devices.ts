@@ -2,17 +2,17 @@
  * Devices for tests of blobs: files of a memory file system, real fragments, and answers that come
  * when the test wants. What real devices do besides is tested in test/storage/device.
  */
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
-import type { FileHandle } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import type { BlobDevices, BlobDeviceView } from '../../../src/storage/blob/blob-ports.js';
-import { fragmentHeaderBytes, placeFragment } from '../../../src/storage/device/fragment.js';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
+import type { FileHandle } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import type { BlobDevices, BlobDeviceView } from '../../../src/storage/blob/blob-ports.ts';
+import { fragmentHeaderBytes, placeFragment } from '../../../src/storage/device/fragment.ts';
 import type {
   FragmentLocation,
   FragmentMemory,
   FragmentName,
-} from '../../../src/storage/device/index.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
+} from '../../../src/storage/device/index.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
 
 type State = BlobDeviceView['state'];
 type Done = (error: ThemisError | null) => void;

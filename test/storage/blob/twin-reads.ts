@@ -1,14 +1,14 @@
 /** The addon's reads, done over the files of twin devices when the test says so. */
-import { must } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { product } from '../../../src/runtime/kernel/galois-field.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { product } from '../../../src/runtime/kernel/galois-field.ts';
 import {
   type FragmentReads,
   fragmentRowNumbers,
   portableKernel as kernel,
-} from '../../../src/runtime/kernel/index.js';
-import { FragmentReader, type VolumeExtent } from '../../../src/storage/device/index.js';
-import type { ExpectedFragment } from '../../../src/storage/device/judge-fragment.js';
+} from '../../../src/runtime/kernel/index.ts';
+import { FragmentReader, type VolumeExtent } from '../../../src/storage/device/index.ts';
+import type { ExpectedFragment } from '../../../src/storage/device/judge-fragment.ts';
 
 export interface TwinRead {
   readonly rows: number;

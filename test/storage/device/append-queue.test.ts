@@ -3,14 +3,14 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { SystemError } from '../../../src/runtime/io/index.js';
-import { type AppendJob, AppendQueue } from '../../../src/storage/device/append-queue.js';
-import { DeviceCall } from '../../../src/storage/device/device-call.js';
-import { faultError } from '../../../src/storage/device/device-fault.js';
-import type { DeviceTasks } from '../../../src/storage/device/device-tasks.js';
-import { VolumeBook } from '../../../src/storage/device/volume-book.js';
-import { clusterId } from './device-fixture.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { SystemError } from '../../../src/runtime/io/index.ts';
+import { type AppendJob, AppendQueue } from '../../../src/storage/device/append-queue.ts';
+import { DeviceCall } from '../../../src/storage/device/device-call.ts';
+import { faultError } from '../../../src/storage/device/device-fault.ts';
+import type { DeviceTasks } from '../../../src/storage/device/device-tasks.ts';
+import { VolumeBook } from '../../../src/storage/device/volume-book.ts';
+import { clusterId } from './device-fixture.ts';
 
 const volumeBytes = 1 << 20;
 

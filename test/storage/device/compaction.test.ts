@@ -1,10 +1,10 @@
 /** Compaction: what lives is kept, verified and found; what is damaged is told and held. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FileSystem, SystemError } from '../../../src/runtime/io/index.js';
-import { volumePath } from '../../../src/storage/device/volume.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { append, disk, type Opened, openSet, readBack, volumeBytes } from './device-fixture.js';
+import { type FileSystem, SystemError } from '../../../src/runtime/io/index.ts';
+import { volumePath } from '../../../src/storage/device/volume.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { append, disk, type Opened, openSet, readBack, volumeBytes } from './device-fixture.ts';
 
 const bytes = 28_000;
 /** Fragments that fill one volume: 32 KiB each with their header. */

@@ -1,5 +1,5 @@
 /** Faults of device folders. */
-import type { MemoryFileSystem } from '../../doubles/index.js';
+import type { MemoryFileSystem } from '../../doubles/index.ts';
 
 /** Copies a folder that is not there yet. */
 export function copyFolder(from: MemoryFileSystem, to: MemoryFileSystem, path: string): void {

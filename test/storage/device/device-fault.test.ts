@@ -1,9 +1,9 @@
 /** Errors of device tasks, as faults and as what a caller is told. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { outcomeOf, outcomeValue } from '../../../src/runtime/pool/index.js';
-import { faultError, faultOf } from '../../../src/storage/device/device-fault.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { outcomeOf, outcomeValue } from '../../../src/runtime/pool/index.ts';
+import { faultError, faultOf } from '../../../src/storage/device/device-fault.ts';
 
 const table: readonly (readonly [string, string, string])[] = [
   ['ENOSPC', 'full', 'THEMIS_DEVICE_FULL'],

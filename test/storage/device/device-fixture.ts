@@ -1,17 +1,17 @@
 /** Devices in memory: tasks run inline, the clock stands still, fragments are made from a seed. */
-import { alignUp, ThemisError } from '../../../src/runtime/base/index.js';
+import { alignUp, ThemisError } from '../../../src/runtime/base/index.ts';
 import {
   alignedBytes,
   type FileSystem,
   SystemError,
   seededRandom,
-} from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { outcomeValue } from '../../../src/runtime/pool/index.js';
-import type { LockFolder } from '../../../src/storage/device/device-locks.js';
-import type { DeviceSetDeps } from '../../../src/storage/device/device-set-deps.js';
-import type { DeviceMessage } from '../../../src/storage/device/device-tasks.js';
-import { fragmentFootprint, fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
+} from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { outcomeValue } from '../../../src/runtime/pool/index.ts';
+import type { LockFolder } from '../../../src/storage/device/device-locks.ts';
+import type { DeviceSetDeps } from '../../../src/storage/device/device-set-deps.ts';
+import type { DeviceMessage } from '../../../src/storage/device/device-tasks.ts';
+import { fragmentFootprint, fragmentHeaderBytes } from '../../../src/storage/device/fragment.ts';
 import {
   DeviceSet,
   type DeviceThreads,
@@ -20,8 +20,8 @@ import {
   FragmentReader,
   runDeviceTaskOn,
   sealFragment,
-} from '../../../src/storage/device/index.js';
-import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.js';
+} from '../../../src/storage/device/index.ts';
+import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.ts';
 
 export const { kernel } = loadKernel({});
 export const clusterId = new Uint8Array(16).fill(7);

@@ -1,16 +1,16 @@
 /** The identity of a device. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
 import {
   type DeviceIdentity,
   encodeIdentity,
   readIdentity,
   writeIdentity,
-} from '../../../src/storage/device/device-identity.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import { clusterId, kernel, nodeId } from './device-fixture.js';
+} from '../../../src/storage/device/device-identity.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import { clusterId, kernel, nodeId } from './device-fixture.ts';
 
 const identity: DeviceIdentity = {
   clusterId,

@@ -1,9 +1,9 @@
 /** Locks of devices: which folders are locked, what a refusal says, and that none is kept. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
-import { DeviceLocks, type LockFolder } from '../../../src/storage/device/device-locks.js';
-import { directory, FolderLocks } from './device-fixture.js';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { DeviceLocks, type LockFolder } from '../../../src/storage/device/device-locks.ts';
+import { directory, FolderLocks } from './device-fixture.ts';
 
 const locksOver = (lockFolder: LockFolder) => new DeviceLocks({ lockFolder, directory });
 

@@ -1,12 +1,12 @@
 /** Two copies of a data folder in memory, where they look like snapshots of one another. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { type FileSystem, seededRandom, writeSmallFile } from '../../../src/runtime/io/index.js';
-import { takeOverDevices } from '../../../src/storage/device/index.js';
-import { crashPointOperations } from '../../doubles/file-system-faulty.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { type FileSystem, seededRandom, writeSmallFile } from '../../../src/runtime/io/index.ts';
+import { takeOverDevices } from '../../../src/storage/device/index.ts';
+import { crashPointOperations } from '../../doubles/file-system-faulty.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
 import {
   append,
   clusterId,
@@ -16,7 +16,7 @@ import {
   nodeId,
   openSet,
   readBack,
-} from './device-fixture.js';
+} from './device-fixture.ts';
 
 const bytes = 5_000;
 const first = { blob: 2 ** 32 + 1, stripe: 0, number: 0 };

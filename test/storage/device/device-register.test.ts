@@ -1,12 +1,12 @@
 /** Devices that come and go while the store is open, and what the table remembers of them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readTable } from '../../../src/storage/device/device-table.js';
-import { listLength } from '../../../src/storage/device/fragment-list.js';
-import type { DeviceSet, DeviceThreads } from '../../../src/storage/device/index.js';
-import { decodeVolumeIndex } from '../../../src/storage/device/volume-index.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
+import { readTable } from '../../../src/storage/device/device-table.ts';
+import { listLength } from '../../../src/storage/device/fragment-list.ts';
+import type { DeviceSet, DeviceThreads } from '../../../src/storage/device/index.ts';
+import { decodeVolumeIndex } from '../../../src/storage/device/volume-index.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
 import {
   append,
   directory,
@@ -16,7 +16,7 @@ import {
   kernel,
   openSet,
   readBack,
-} from './device-fixture.js';
+} from './device-fixture.ts';
 
 const name = { blob: 2 ** 32 + 1, stripe: 0, number: 1 };
 const bytes = 28_000;

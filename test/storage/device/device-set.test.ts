@@ -1,11 +1,11 @@
 /** The devices of a store as a whole: generations, appends, deletes, what a reopening finds. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { DeviceSetDeps } from '../../../src/storage/device/device-set-deps.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { append, disk, FolderLocks, openSet, readBack } from './device-fixture.js';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { DeviceSetDeps } from '../../../src/storage/device/device-set-deps.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { append, disk, FolderLocks, openSet, readBack } from './device-fixture.ts';
 
 const nameOf = (generation: number, counter: number, stripe = 0, number = 0) => ({
   blob: generation * 2 ** 32 + counter,

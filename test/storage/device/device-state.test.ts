@@ -9,7 +9,7 @@ import {
   step,
   takesCopies,
   whyOf,
-} from '../../../src/storage/device/device-state.js';
+} from '../../../src/storage/device/device-state.ts';
 
 const states = {
   healthy: { kind: 'healthy' },

@@ -2,17 +2,17 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
 import {
   type DeviceTable,
   encodeTable,
   readTable,
   writeTable,
-} from '../../../src/storage/device/device-table.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
-import { clusterId, kernel, nodeId } from './device-fixture.js';
+} from '../../../src/storage/device/device-table.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { clusterId, kernel, nodeId } from './device-fixture.ts';
 
 const row = fc.record({
   number: fc.nat(2 ** 24),

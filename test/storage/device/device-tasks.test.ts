@@ -1,11 +1,11 @@
 /** Tasks by name: what a thread runs, over real files, and how their errors come back. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { createThreadPool, workerUrls } from '../../../src/runtime/pool/index.js';
-import { listedFragment } from '../../../src/storage/device/fragment-list.js';
-import type { DeviceTasks } from '../../../src/storage/device/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { createThreadPool, workerUrls } from '../../../src/runtime/pool/index.ts';
+import { listedFragment } from '../../../src/storage/device/fragment-list.ts';
+import type { DeviceTasks } from '../../../src/storage/device/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import {
   clusterId,
   disk,
@@ -14,7 +14,7 @@ import {
   nodeId,
   sealed,
   volumeBytes,
-} from './device-fixture.js';
+} from './device-fixture.ts';
 
 const deviceId = new Uint8Array(16).fill(3);
 const identity = { clusterId, nodeId, deviceId, generation: 1, createdMs: 5, number: 0 };

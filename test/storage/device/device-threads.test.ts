@@ -1,12 +1,12 @@
 /** Threads of devices: as few as are needed, shared by stores, and never held up by one drive. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { ThreadPool } from '../../../src/runtime/pool/index.js';
-import { SharedDeviceThreads } from '../../../src/storage/device/index.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { clusterId } from './device-fixture.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { ThreadPool } from '../../../src/runtime/pool/index.ts';
+import { SharedDeviceThreads } from '../../../src/storage/device/index.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { clusterId } from './device-fixture.ts';
 
 interface Running {
   readonly what: string;

@@ -2,10 +2,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, Deferred } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import type { DeviceThreads } from '../../../src/storage/device/index.js';
+import { codeOf, Deferred } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import type { DeviceThreads } from '../../../src/storage/device/index.ts';
 import {
   append,
   disk,
@@ -14,7 +14,7 @@ import {
   type Opened,
   openSet,
   readBack,
-} from './device-fixture.js';
+} from './device-fixture.ts';
 
 const nameOf = (counter: number) => ({ blob: 2 ** 32 + counter, stripe: 0, number: 1 });
 const bytes = 28_000;

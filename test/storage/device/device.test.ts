@@ -1,10 +1,10 @@
 /** One device: what its faults do to its state and its callers, and what a load finds. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { SystemErrorCode } from '../../../src/runtime/io/system-error.js';
-import { volumePath } from '../../../src/storage/device/volume.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { append, disk, openSet, readBack, volumeBytes, withoutDirect } from './device-fixture.js';
+import type { SystemErrorCode } from '../../../src/runtime/io/system-error.ts';
+import { volumePath } from '../../../src/storage/device/volume.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { append, disk, openSet, readBack, volumeBytes, withoutDirect } from './device-fixture.ts';
 
 const nameOf = (counter: number) => ({ blob: 2 ** 32 + counter, stripe: 0, number: 1 });
 const bytes = 28_000;

@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FragmentName } from '../../../src/storage/device/fragment.js';
-import { FragmentIndex, type IndexedFragment } from '../../../src/storage/device/fragment-index.js';
-import { listedFragment, listLength } from '../../../src/storage/device/fragment-list.js';
-import * as fc from '../../fixtures/properties.js';
+import type { FragmentName } from '../../../src/storage/device/fragment.ts';
+import { FragmentIndex, type IndexedFragment } from '../../../src/storage/device/fragment-index.ts';
+import { listedFragment, listLength } from '../../../src/storage/device/fragment-list.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 /** Few names and places, so that they meet. */
 const name = fc.record({

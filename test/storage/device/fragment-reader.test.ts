@@ -1,16 +1,16 @@
 /** Reading fragments: every part, every damage, and files that became others. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.ts';
 import {
   FragmentReader,
   type PlacedFragment,
-} from '../../../src/storage/device/fragment-reader.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { clusterId, contentOf, kernel, sealed } from './device-fixture.js';
-import { filesOn, fill, makeDevice, volumeBytes, volumePath } from './volume-fixture.js';
+} from '../../../src/storage/device/fragment-reader.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { clusterId, contentOf, kernel, sealed } from './device-fixture.ts';
+import { filesOn, fill, makeDevice, volumeBytes, volumePath } from './volume-fixture.ts';
 
 const bytes = 150_000;
 

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 import {
   damagedBlock,
   decodeFragment,
@@ -14,9 +14,9 @@ import {
   placeFragment,
   sealedFragment,
   sealFragment,
-} from '../../../src/storage/device/fragment.js';
-import * as fc from '../../fixtures/properties.js';
-import { clusterId, kernel, nonce, sealed } from './device-fixture.js';
+} from '../../../src/storage/device/fragment.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { clusterId, kernel, nonce, sealed } from './device-fixture.ts';
 
 const name = { blob: 3 * 2 ** 32 + 7, stripe: 12, number: 5 };
 

@@ -1,10 +1,10 @@
 /** Free space on a file system that counts late, as btrfs does. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { FreeSpace } from '../../../src/storage/device/free-space.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { FreeSpace } from '../../../src/storage/device/free-space.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
 
 const totalBytes = 100 * MiB;
 const reserveBytes = 5 * MiB;

@@ -1,9 +1,9 @@
 /** Files that stay open. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { alignedBytes, SystemError } from '../../../src/runtime/io/index.js';
-import { OpenVolumes } from '../../../src/storage/device/open-volumes.js';
-import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.js';
+import { alignedBytes, SystemError } from '../../../src/runtime/io/index.ts';
+import { OpenVolumes } from '../../../src/storage/device/open-volumes.ts';
+import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.ts';
 
 function files(...names: string[]): FaultyFileSystem {
   const fs = new FaultyFileSystem(new MemoryFileSystem());

@@ -1,15 +1,15 @@
 /** What a folder is, and how an empty one becomes a device. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { initializeFolder, recognizeFolder } from '../../../src/storage/device/recognition.js';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { initializeFolder, recognizeFolder } from '../../../src/storage/device/recognition.ts';
 import {
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   MemoryFileSystem,
-} from '../../doubles/index.js';
-import { clusterId, kernel, nodeId } from './device-fixture.js';
+} from '../../doubles/index.ts';
+import { clusterId, kernel, nodeId } from './device-fixture.ts';
 
 const identity = {
   clusterId,

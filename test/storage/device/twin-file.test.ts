@@ -1,9 +1,9 @@
 /** Small files that hold the same bytes twice: damage, and every crash of a write. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FileSystem, seededRandom } from '../../../src/runtime/io/index.js';
-import { readTwin, writeTwin } from '../../../src/storage/device/twin-file.js';
-import { crashPointOperations, FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.js';
+import { type FileSystem, seededRandom } from '../../../src/runtime/io/index.ts';
+import { readTwin, writeTwin } from '../../../src/storage/device/twin-file.ts';
+import { crashPointOperations, FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.ts';
 
 const path = '/twin';
 const blockOf = (byte: number, blocks = 1): Uint8Array => new Uint8Array(4_096 * blocks).fill(byte);

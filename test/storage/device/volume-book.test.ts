@@ -1,8 +1,8 @@
 /** What is known of volumes, and which is compacted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { fragmentFootprint } from '../../../src/storage/device/fragment.js';
-import { VolumeBook } from '../../../src/storage/device/volume-book.js';
+import { fragmentFootprint } from '../../../src/storage/device/fragment.ts';
+import { VolumeBook } from '../../../src/storage/device/volume-book.ts';
 
 const volumeBytes = 1 << 20;
 const bytes = 60_000;

@@ -1,17 +1,17 @@
 /** Files of volumes: made, loaded, freed; what a crash leaves; when an index is not trusted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom, writeSmallFile } from '../../../src/runtime/io/index.js';
-import { encodeVolumeHeader } from '../../../src/storage/device/volume.js';
-import { encodeVolumeIndex } from '../../../src/storage/device/volume-index.js';
+import { seededRandom, writeSmallFile } from '../../../src/runtime/io/index.ts';
+import { encodeVolumeHeader } from '../../../src/storage/device/volume.ts';
+import { encodeVolumeIndex } from '../../../src/storage/device/volume-index.ts';
 import {
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   type MemoryFileSystem,
-} from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import { clusterId, kernel } from './device-fixture.js';
+} from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import { clusterId, kernel } from './device-fixture.ts';
 import {
   deviceId,
   endOf,
@@ -22,7 +22,7 @@ import {
   makeDevice,
   volumeBytes,
   volumePath,
-} from './volume-fixture.js';
+} from './volume-fixture.ts';
 
 const sizes = [100, 70_000, 4_096];
 

@@ -1,14 +1,14 @@
 /** One device in memory, for what device threads do with its volumes. */
 
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { deviceTaskDeps } from '../../../src/storage/device/device-tasks.js';
-import { type ListedFragment, listOf } from '../../../src/storage/device/fragment-list.js';
-import { initializeFolder } from '../../../src/storage/device/recognition.js';
-import { Scratch } from '../../../src/storage/device/scratch.js';
-import { VolumeFiles } from '../../../src/storage/device/volume-files.js';
-import { VolumeWriter } from '../../../src/storage/device/volume-writer.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { clusterId, kernel, nodeId, sealed, volumeBytes } from './device-fixture.js';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { deviceTaskDeps } from '../../../src/storage/device/device-tasks.ts';
+import { type ListedFragment, listOf } from '../../../src/storage/device/fragment-list.ts';
+import { initializeFolder } from '../../../src/storage/device/recognition.ts';
+import { Scratch } from '../../../src/storage/device/scratch.ts';
+import { VolumeFiles } from '../../../src/storage/device/volume-files.ts';
+import { VolumeWriter } from '../../../src/storage/device/volume-writer.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { clusterId, kernel, nodeId, sealed, volumeBytes } from './device-fixture.ts';
 
 export const deviceId = new Uint8Array(16).fill(3);
 export const setting = { path: '/d', clusterId, deviceId, kernel: undefined };

@@ -1,9 +1,9 @@
 /** The format of an index file. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { listOf } from '../../../src/storage/device/fragment-list.js';
-import { decodeVolumeIndex, encodeVolumeIndex } from '../../../src/storage/device/volume-index.js';
-import { clusterId, kernel } from './device-fixture.js';
+import { listOf } from '../../../src/storage/device/fragment-list.ts';
+import { decodeVolumeIndex, encodeVolumeIndex } from '../../../src/storage/device/volume-index.ts';
+import { clusterId, kernel } from './device-fixture.ts';
 
 function index(rows: number) {
   const fragments = Array.from({ length: rows }, (_, i) => {

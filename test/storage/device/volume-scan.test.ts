@@ -3,15 +3,15 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { placeFragment } from '../../../src/storage/device/fragment.js';
-import { listedFragment, listLength } from '../../../src/storage/device/fragment-list.js';
-import { Scratch } from '../../../src/storage/device/scratch.js';
-import { scanVolume } from '../../../src/storage/device/volume-scan.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import { clusterId, kernel } from './device-fixture.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { placeFragment } from '../../../src/storage/device/fragment.ts';
+import { listedFragment, listLength } from '../../../src/storage/device/fragment-list.ts';
+import { Scratch } from '../../../src/storage/device/scratch.ts';
+import { scanVolume } from '../../../src/storage/device/volume-scan.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import { clusterId, kernel } from './device-fixture.ts';
 import {
   endOf,
   filesOn,
@@ -20,7 +20,7 @@ import {
   makeDevice,
   volumeBytes,
   volumePath,
-} from './volume-fixture.js';
+} from './volume-fixture.ts';
 
 const scratch = new Scratch();
 const sizes = [100, 70_000, 4_096, 30_000, 1];

@@ -3,12 +3,12 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { alignedBytes, type FileSystem } from '../../../src/runtime/io/index.js';
-import type { FragmentName } from '../../../src/storage/device/fragment.js';
-import { listedFragment } from '../../../src/storage/device/fragment-list.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import { sealed } from './device-fixture.js';
+import { alignedBytes, type FileSystem } from '../../../src/runtime/io/index.ts';
+import type { FragmentName } from '../../../src/storage/device/fragment.ts';
+import { listedFragment } from '../../../src/storage/device/fragment-list.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import { sealed } from './device-fixture.ts';
 import {
   endOf,
   filesOn,
@@ -18,7 +18,7 @@ import {
   volumeBytes,
   volumePath,
   writerOn,
-} from './volume-fixture.js';
+} from './volume-fixture.ts';
 
 const nameOf = (blob: number): FragmentName => ({ blob, stripe: 0, number: 2 });
 

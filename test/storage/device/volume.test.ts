@@ -1,7 +1,7 @@
 /** The header and the names of volumes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
 import {
   decodeVolumeHeader,
   encodeVolumeHeader,
@@ -10,8 +10,8 @@ import {
   volumeName,
   volumeNumber,
   volumePath,
-} from '../../../src/storage/device/volume.js';
-import { clusterId, kernel } from './device-fixture.js';
+} from '../../../src/storage/device/volume.ts';
+import { clusterId, kernel } from './device-fixture.ts';
 
 const header = {
   clusterId,

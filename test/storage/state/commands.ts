@@ -1,6 +1,6 @@
 /** Commands and rings for the tests of the state. */
 
-import { viewOf, writeU64 } from '../../../src/runtime/base/index.js';
+import { viewOf, writeU64 } from '../../../src/runtime/base/index.ts';
 import {
   blobOffset,
   commandHeaderBytes,
@@ -8,15 +8,15 @@ import {
   operationKinds,
   writeCommandHeader,
   writeOperation,
-} from '../../../src/storage/state/index.js';
-import { writeExpiringOperation } from '../../../src/storage/state/records/command.js';
-import { expiryBytes, manifestBytesMin } from '../../../src/storage/state/records/stored-value.js';
+} from '../../../src/storage/state/index.ts';
+import { writeExpiringOperation } from '../../../src/storage/state/records/command.ts';
+import { expiryBytes, manifestBytesMin } from '../../../src/storage/state/records/stored-value.ts';
 import {
   recordHeaderBytes,
   recordKinds,
   writeRecordHeader,
-} from '../../../src/storage/wal/index.js';
-import { recordBytes } from '../../../src/storage/wal/record.js';
+} from '../../../src/storage/wal/index.ts';
+import { recordBytes } from '../../../src/storage/wal/record.ts';
 
 export interface Change {
   readonly key: Uint8Array;

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyHashes } from '../../../src/storage/state/apply/blob-registry.js';
-import * as fc from '../../fixtures/properties.js';
+import { KeyHashes } from '../../../src/storage/state/apply/blob-registry.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('what was added and not removed is there, as often as it was added', async () => {
   // Few distinct hashes that differ in high bits only, so that slots collide.

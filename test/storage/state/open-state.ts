@@ -3,8 +3,8 @@ import {
   buildState,
   examineState,
   type StateFolderDeps,
-} from '../../../src/storage/state/index.js';
-import type { OpenedState } from '../../../src/storage/state/state-folder.js';
+} from '../../../src/storage/state/index.ts';
+import type { OpenedState } from '../../../src/storage/state/state-folder.ts';
 
 export async function openState(folder: Omit<StateFolderDeps, 'logStart'>): Promise<OpenedState> {
   const deps = { ...folder, logStart: 0 };

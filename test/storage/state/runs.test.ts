@@ -1,10 +1,10 @@
 /** Logs that are copied and continued at random, against lists of their entries. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { Runs } from '../../../src/storage/state/index.js';
+import { must } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { Runs } from '../../../src/storage/state/index.ts';
 
 const startMs = Date.UTC(2030, 0);
 

@@ -1,13 +1,13 @@
 /** Snapshots of the state: what they contain, and that a damaged record ends up in none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { writeStateSnapshot } from '../../../src/storage/state/index.js';
-import { openSnapshot, prepareSnapshots } from '../../../src/storage/wal/index.js';
-import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
-import { clusterId, StateUnderTest } from './state-under-test.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
+import { writeStateSnapshot } from '../../../src/storage/state/index.ts';
+import { openSnapshot, prepareSnapshots } from '../../../src/storage/wal/index.ts';
+import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.ts';
+import { clusterId, StateUnderTest } from './state-under-test.ts';
 
 const directory = '/data';
 const statePath = '/state';

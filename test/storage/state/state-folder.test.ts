@@ -1,28 +1,28 @@
 /** Opening the state: what is usable is used, everything else is judged unusable or refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.ts';
 import {
   buildState,
   examineState,
   type KeyValueStore,
   type RebuildSource,
   type StateFolderDeps,
-} from '../../../src/storage/state/index.js';
-import { metaKey, versionsKey } from '../../../src/storage/state/records/state-key.js';
+} from '../../../src/storage/state/index.ts';
+import { metaKey, versionsKey } from '../../../src/storage/state/records/state-key.ts';
 import {
   doubtedStateFormat,
   encodeCurrent,
   encodeMeta,
   stateFormat,
-} from '../../../src/storage/state/records/state-record.js';
-import type { OpenedState } from '../../../src/storage/state/state-folder.js';
-import type { SnapshotEntry } from '../../../src/storage/wal/index.js';
-import { MemoryStores } from '../../doubles/index.js';
-import { codeOfFailure } from '../../fixtures/failures.js';
-import { clusterId } from './state-under-test.js';
+} from '../../../src/storage/state/records/state-record.ts';
+import type { OpenedState } from '../../../src/storage/state/state-folder.ts';
+import type { SnapshotEntry } from '../../../src/storage/wal/index.ts';
+import { MemoryStores } from '../../doubles/index.ts';
+import { codeOfFailure } from '../../fixtures/failures.ts';
+import { clusterId } from './state-under-test.ts';
 
 const path = '/state';
 const value = Buffer.from('value');

@@ -3,10 +3,10 @@
  * versions, oldest first. Tests drive both and compare.
  */
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../../src/runtime/base/index.js';
-import { compareBytes, must } from '../../../src/runtime/base/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { earliestExpiries } from '../../../src/storage/state/apply/expiry-list.js';
+import type { KeyRange } from '../../../src/runtime/base/index.ts';
+import { compareBytes, must } from '../../../src/runtime/base/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { earliestExpiries } from '../../../src/storage/state/apply/expiry-list.ts';
 import {
   Applier,
   BlobReference,
@@ -18,11 +18,11 @@ import {
   PendingIndex,
   ReadCache,
   VersionedReader,
-} from '../../../src/storage/state/index.js';
-import { operationKind, operationKinds } from '../../../src/storage/state/records/command.js';
-import type { OpenedState } from '../../../src/storage/state/state-folder.js';
-import { type Change, recordLength, writeCommandRecord } from './commands.js';
-import { openState } from './open-state.js';
+} from '../../../src/storage/state/index.ts';
+import { operationKind, operationKinds } from '../../../src/storage/state/records/command.ts';
+import type { OpenedState } from '../../../src/storage/state/state-folder.ts';
+import { type Change, recordLength, writeCommandRecord } from './commands.ts';
+import { openState } from './open-state.ts';
 
 export const clusterId: Uint8Array = Uint8Array.from({ length: 16 }, (_, i) => i);
 const stream = 3;

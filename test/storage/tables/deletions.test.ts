@@ -2,13 +2,13 @@
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../src/runtime/io/index.js';
-import { type KeyValueStore, levelStores } from '../../../src/storage/state/index.js';
-import { testAddon } from '../../fixtures/addon.js';
-import * as fc from '../../fixtures/properties.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
+import { KiB, MiB, must } from '../../../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../../../src/runtime/io/index.ts';
+import { type KeyValueStore, levelStores } from '../../../src/storage/state/index.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.ts';
 
 const keyCount = 2_000;
 const valueBytes = 500;

@@ -8,21 +8,21 @@ import * as path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
+import { codeOf, MiB, must } from '../../../src/runtime/base/index.ts';
 import {
   keepAlivePause,
   keepProcessAlive,
   nodeFileSystem,
   nodeTimers,
-} from '../../../src/runtime/io/index.js';
-import { type KeyValueStore, levelStores } from '../../../src/storage/state/index.js';
-import { answer } from '../../../src/storage/state/kv/query-memory.js';
-import { checkState, tableDeps, tablesIn } from '../../../src/storage/tables/index.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { testAddon, testKernel } from '../../fixtures/addon.js';
-import * as fc from '../../fixtures/properties.js';
-import { editOf, type Table, type Write, writeFolder } from './leveldb-folder-bytes.js';
-import { fragment } from './leveldb-log-bytes.js';
+} from '../../../src/runtime/io/index.ts';
+import { type KeyValueStore, levelStores } from '../../../src/storage/state/index.ts';
+import { answer } from '../../../src/storage/state/kv/query-memory.ts';
+import { checkState, tableDeps, tablesIn } from '../../../src/storage/tables/index.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { testAddon, testKernel } from '../../fixtures/addon.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { editOf, type Table, type Write, writeFolder } from './leveldb-folder-bytes.ts';
+import { fragment } from './leveldb-log-bytes.ts';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-order-'));
 let folders = 0;

@@ -7,18 +7,18 @@ import { fileURLToPath } from 'node:url';
 import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
 import {
   type AuditResult,
   auditLevelDb,
   repairLevelDb,
-} from '../../../src/storage/tables/leveldb-audit.js';
-import { checkLog } from '../../../src/storage/tables/leveldb-log.js';
-import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { logOf } from './leveldb-log-bytes.js';
+} from '../../../src/storage/tables/leveldb-audit.ts';
+import { checkLog } from '../../../src/storage/tables/leveldb-log.ts';
+import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { logOf } from './leveldb-log-bytes.ts';
 
 const folder = temporaryFolder();
 
@@ -333,7 +333,7 @@ test('a MANIFEST cut anywhere is damage unless LevelDB still finds every record'
 });
 
 test('a folder whose process was killed while it wrote is sound', async () => {
-  const child = fileURLToPath(new URL('./leveldb-writer-child.js', import.meta.url));
+  const child = fileURLToPath(new URL('./leveldb-writer-child.ts', import.meta.url));
   const location = freshPath();
   for (let round = 0; round < 4; round++) {
     const writer = spawn(process.execPath, [child, location], {

@@ -4,17 +4,17 @@ import { constants } from 'node:os';
 import { basename } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, must, type ThemisError } from '../../../src/runtime/base/index.js';
-import { nodeFileSystem, SystemError } from '../../../src/runtime/io/index.js';
-import { openLevelStore } from '../../../src/storage/state/kv/key-value-store-leveldb.js';
+import { isThemisError, must, type ThemisError } from '../../../src/runtime/base/index.ts';
+import { nodeFileSystem, SystemError } from '../../../src/runtime/io/index.ts';
+import { openLevelStore } from '../../../src/storage/state/kv/key-value-store-leveldb.ts';
 import {
   damageBehind,
   levelFault,
   openError,
   storeError,
-} from '../../../src/storage/tables/index.js';
-import { testKernel } from '../../fixtures/addon.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+} from '../../../src/storage/tables/index.ts';
+import { testKernel } from '../../fixtures/addon.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const folders = [
   '/data',

@@ -1,8 +1,8 @@
 /** LevelDB folders written byte by byte, with any version of a key at any level. */
 import * as fs from 'node:fs';
-import { type BodyWriter, bodyOf } from '../../../src/runtime/codec/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { logOf, mask } from './leveldb-log-bytes.js';
+import { type BodyWriter, bodyOf } from '../../../src/runtime/codec/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { logOf, mask } from './leveldb-log-bytes.ts';
 
 export interface Write {
   readonly key: string;

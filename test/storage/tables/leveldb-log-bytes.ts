@@ -1,5 +1,5 @@
 /** LevelDB's log format, written byte by byte. */
-import { tableKernel } from '../wal/table-kernel.js';
+import { tableKernel } from '../wal/table-kernel.ts';
 
 export const blockBytes = 32_768;
 

@@ -6,11 +6,11 @@ import {
   checkLog,
   type LogFileVerdict,
   unmaskCrc,
-} from '../../../src/storage/tables/leveldb-log.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { tableKernel } from '../wal/table-kernel.js';
-import { blockBytes, fragment, logOf, mask } from './leveldb-log-bytes.js';
+} from '../../../src/storage/tables/leveldb-log.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { tableKernel } from '../wal/table-kernel.ts';
+import { blockBytes, fragment, logOf, mask } from './leveldb-log-bytes.ts';
 
 function check(bytes: Uint8Array): {
   readonly verdict: LogFileVerdict;

@@ -1,7 +1,7 @@
 /** Sequence numbers of LevelDB's writes: what follows what. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WriteSequence } from '../../../src/storage/tables/leveldb-sequence.js';
+import { WriteSequence } from '../../../src/storage/tables/leveldb-sequence.ts';
 
 function write(sequence: number, operations: number): Buffer {
   const bytes = Buffer.alloc(20);

@@ -4,10 +4,10 @@ import * as path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { checkTable, type TableVerdict } from '../../../src/storage/tables/leveldb-table.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { tableKernel } from '../wal/table-kernel.js';
+import { checkTable, type TableVerdict } from '../../../src/storage/tables/leveldb-table.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { tableKernel } from '../wal/table-kernel.ts';
 
 /** The bytes of one table with these values, as LevelDB writes it. */
 async function tableOf(values: readonly string[], compression: boolean): Promise<Buffer> {

@@ -1,7 +1,7 @@
 /** Version edits: what they add up to, and what is not an edit. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LevelDbVersion } from '../../../src/storage/tables/leveldb-version.js';
+import { LevelDbVersion } from '../../../src/storage/tables/leveldb-version.ts';
 
 const name = 'leveldb.BytewiseComparator';
 const comparator = [1, name.length, ...Buffer.from(name)];

@@ -9,7 +9,7 @@ import {
   peerConditions,
   type RepairInputs,
   repairRows,
-} from '../../../src/storage/tables/repair-table.js';
+} from '../../../src/storage/tables/repair-table.ts';
 
 const all: RepairInputs[] = fileConditions.flatMap((state) =>
   fileConditions.flatMap((snapshot) =>

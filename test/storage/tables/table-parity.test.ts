@@ -4,25 +4,25 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { basename, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { hardLinks, nodeFileSystem } from '../../../src/runtime/io/index.js';
-import { type KeyValueStore, openLevelStore } from '../../../src/storage/state/index.js';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { hardLinks, nodeFileSystem } from '../../../src/runtime/io/index.ts';
+import { type KeyValueStore, openLevelStore } from '../../../src/storage/state/index.ts';
 import {
   repairTable,
   salvageTables,
   tableDeps,
   tableFiles,
-} from '../../../src/storage/tables/index.js';
-import { testAddon } from '../../fixtures/addon.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/storage/tables/index.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import * as fc from '../../fixtures/properties.ts';
 import {
   changeFile,
   pageBytes,
   rotTable,
   tableBytesOf,
   tablesOf,
-} from '../../fixtures/table-damage.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+} from '../../fixtures/table-damage.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const keyOf = (number: number): Buffer => Buffer.from(String(number).padStart(6, '0'));
 const values = Array.from({ length: 1_500 }, () => randomBytes(1_000));

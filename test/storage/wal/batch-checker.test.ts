@@ -1,10 +1,10 @@
 /** The checker tells damaged headers from damaged payloads and keeps what is intact. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { BatchSealer, batchHeaderBytes, readBatchHeader } from '../../../src/storage/wal/batch.js';
-import { BatchChecker } from '../../../src/storage/wal/batch-checker.js';
-import { SegmentWindow } from '../../../src/storage/wal/segment-window.js';
-import { kernel, layOut, run, sealBatch } from './log-fixture.js';
+import { BatchSealer, batchHeaderBytes, readBatchHeader } from '../../../src/storage/wal/batch.ts';
+import { BatchChecker } from '../../../src/storage/wal/batch-checker.ts';
+import { SegmentWindow } from '../../../src/storage/wal/segment-window.ts';
+import { kernel, layOut, run, sealBatch } from './log-fixture.ts';
 
 const place = { segmentTag: 5, chain: 6, number: 7, syncedPosition: 8 };
 const recordLength = 48 + 40;

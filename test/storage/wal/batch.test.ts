@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 import {
   applyMask,
   BatchSealer,
@@ -15,13 +15,13 @@ import {
   StreamIndexes,
   shortenBatch,
   wordsOf,
-} from '../../../src/storage/wal/batch.js';
-import { BatchChecker } from '../../../src/storage/wal/batch-checker.js';
-import { fillRecord, LogRecord } from '../../../src/storage/wal/log-record.js';
-import { SegmentWindow } from '../../../src/storage/wal/segment-window.js';
-import * as fc from '../../fixtures/properties.js';
-import { kernel, layOut, type NamedRecord, run, sealBatch } from './log-fixture.js';
-import { tableKernel } from './table-kernel.js';
+} from '../../../src/storage/wal/batch.ts';
+import { BatchChecker } from '../../../src/storage/wal/batch-checker.ts';
+import { fillRecord, LogRecord } from '../../../src/storage/wal/log-record.ts';
+import { SegmentWindow } from '../../../src/storage/wal/segment-window.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { kernel, layOut, type NamedRecord, run, sealBatch } from './log-fixture.ts';
+import { tableKernel } from './table-kernel.ts';
 
 const place = { segmentTag: 0xabcdef01, chain: 77, number: 2 ** 40 + 3, syncedPosition: 2 ** 45 };
 

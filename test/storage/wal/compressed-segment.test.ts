@@ -1,16 +1,16 @@
 /** A compressed history shows the same records, counts as much, and is never worse than gone. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, KiB, must } from '../../../src/runtime/base/index.js';
-import { type FileSystem, seededRandom } from '../../../src/runtime/io/index.js';
-import { loadKernel, portableKernel } from '../../../src/runtime/kernel/index.js';
-import { historySequence, LogReader, type LogWriter } from '../../../src/storage/wal/index.js';
-import { prepareFile } from '../../../src/storage/wal/preparation.js';
-import { logControlWords, logPhases, logWords } from '../../../src/storage/wal/ring.js';
-import { historyName } from '../../../src/storage/wal/segment-history.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { append, dir, folder, type NamedRecord, openLog, payloadOf } from './log-fixture.js';
+import { isThemisError, KiB, must } from '../../../src/runtime/base/index.ts';
+import { type FileSystem, seededRandom } from '../../../src/runtime/io/index.ts';
+import { loadKernel, portableKernel } from '../../../src/runtime/kernel/index.ts';
+import { historySequence, LogReader, type LogWriter } from '../../../src/storage/wal/index.ts';
+import { prepareFile } from '../../../src/storage/wal/preparation.ts';
+import { logControlWords, logPhases, logWords } from '../../../src/storage/wal/ring.ts';
+import { historyName } from '../../../src/storage/wal/segment-history.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { append, dir, folder, type NamedRecord, openLog, payloadOf } from './log-fixture.ts';
 
 const { kernel } = loadKernel();
 /** Two and a half frames. */

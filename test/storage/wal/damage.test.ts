@@ -1,7 +1,7 @@
 /** The ledger: which ranges damage may have cost follows from the neighbours of each stream. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DamageLedger } from '../../../src/storage/wal/damage.js';
+import { DamageLedger } from '../../../src/storage/wal/damage.ts';
 
 const hole = {
   kind: 'corrupt',

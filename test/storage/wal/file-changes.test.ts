@@ -1,17 +1,17 @@
 /** The file calls of the log thread, and those that it leaves to other threads. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GiB, KiB, MiB, ThemisError } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { failure, type ThreadRequest } from '../../../src/runtime/pool/index.js';
-import { LogThread } from '../../../src/storage/wal/log-thread.js';
-import type { LogThreadEvent } from '../../../src/storage/wal/log-thread-driver.js';
-import type { LogWriterDeps } from '../../../src/storage/wal/log-writer.js';
-import { prepareFile } from '../../../src/storage/wal/preparation.js';
-import { FaultyFileSystem, type FileCall } from '../../doubles/index.js';
-import { dir, folder, namesOf, openLog, recover, segmentBytes } from './log-fixture.js';
-import { LoopUnderTest } from './loop-fixture.js';
+import { GiB, KiB, MiB, ThemisError } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { failure, type ThreadRequest } from '../../../src/runtime/pool/index.ts';
+import { LogThread } from '../../../src/storage/wal/log-thread.ts';
+import type { LogThreadEvent } from '../../../src/storage/wal/log-thread-driver.ts';
+import type { LogWriterDeps } from '../../../src/storage/wal/log-writer.ts';
+import { prepareFile } from '../../../src/storage/wal/preparation.ts';
+import { FaultyFileSystem, type FileCall } from '../../doubles/index.ts';
+import { dir, folder, namesOf, openLog, recover, segmentBytes } from './log-fixture.ts';
+import { LoopUnderTest } from './loop-fixture.ts';
 
 const { kernel } = loadKernel();
 

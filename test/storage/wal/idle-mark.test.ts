@@ -1,9 +1,9 @@
 /** A mark is recognised through damage, and data is never taken for one. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { BatchSealer } from '../../../src/storage/wal/batch.js';
-import { isDamagedMark, markAt } from '../../../src/storage/wal/idle-mark.js';
-import { kernel, layOut, sealBatch } from './log-fixture.js';
+import { BatchSealer } from '../../../src/storage/wal/batch.ts';
+import { isDamagedMark, markAt } from '../../../src/storage/wal/idle-mark.ts';
+import { kernel, layOut, sealBatch } from './log-fixture.ts';
 
 const place = { segmentTag: 0x1234, chain: 99, number: 12, syncedPosition: 2 ** 33 };
 

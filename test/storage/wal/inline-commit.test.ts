@@ -2,13 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, KiB } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import { type SyncMode, syncModes } from '../../../src/storage/wal/sync-mode.js';
-import type { FaultRule, MemoryFileSystem } from '../../doubles/index.js';
-import { testSeed as seed } from '../../fixtures/test-seed.js';
-import { LentLog } from './lent-log.js';
-import { assertContents, recover } from './log-fixture.js';
+import { codeOf, KiB } from '../../../src/runtime/base/index.ts';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.ts';
+import { type SyncMode, syncModes } from '../../../src/storage/wal/sync-mode.ts';
+import type { FaultRule, MemoryFileSystem } from '../../doubles/index.ts';
+import { testSeed as seed } from '../../fixtures/test-seed.ts';
+import { LentLog } from './lent-log.ts';
+import { assertContents, recover } from './log-fixture.ts';
 
 /** Mostly lone records, between everything else that moves the end of a log. */
 async function work(it: LentLog, random: RandomStream, steps: number): Promise<void> {

@@ -1,6 +1,6 @@
 /** A log with inline commits over files in memory. Its thread takes turns with the test. */
-import { assert, KiB, ThemisError } from '../../../src/runtime/base/index.js';
-import type { ThreadPort, ThreadRequest } from '../../../src/runtime/pool/index.js';
+import { assert, KiB, ThemisError } from '../../../src/runtime/base/index.ts';
+import type { ThreadPort, ThreadRequest } from '../../../src/runtime/pool/index.ts';
 import {
   InlineCommit,
   Log,
@@ -11,9 +11,9 @@ import {
   logControlWords,
   type SyncMode,
   TailLoan,
-} from '../../../src/storage/wal/index.js';
-import { FaultyFileSystem, type FileCall } from '../../doubles/index.js';
-import { dir, folder, kernel, openLog, payloadOf } from './log-fixture.js';
+} from '../../../src/storage/wal/index.ts';
+import { FaultyFileSystem, type FileCall } from '../../doubles/index.ts';
+import { dir, folder, kernel, openLog, payloadOf } from './log-fixture.ts';
 
 export class LentLog {
   static readonly segmentBytes = 256 * KiB;

@@ -1,9 +1,9 @@
 /** Small logs for tests: records with contents that follow from their names, opening, reading. */
-import { assert, viewOf } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import type { BatchLinkage, BatchSealer } from '../../../src/storage/wal/batch.js';
-import { StreamIndexes } from '../../../src/storage/wal/batch.js';
+import { assert, viewOf } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../src/runtime/kernel/index.ts';
+import type { BatchLinkage, BatchSealer } from '../../../src/storage/wal/batch.ts';
+import { StreamIndexes } from '../../../src/storage/wal/batch.ts';
 import {
   LogWriter,
   type RecoveredLog,
@@ -11,11 +11,11 @@ import {
   recordKinds,
   recoverLog,
   writeRecordHeader,
-} from '../../../src/storage/wal/index.js';
-import type { LogWriterDeps } from '../../../src/storage/wal/log-writer.js';
-import { recordBytes } from '../../../src/storage/wal/record.js';
-import type { AppliedRecord } from '../../../src/storage/wal/recovery-start.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
+} from '../../../src/storage/wal/index.ts';
+import type { LogWriterDeps } from '../../../src/storage/wal/log-writer.ts';
+import { recordBytes } from '../../../src/storage/wal/record.ts';
+import type { AppliedRecord } from '../../../src/storage/wal/recovery-start.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
 
 export const dir = '/data';
 export const segmentBytes = 64 * 1024;

@@ -1,9 +1,9 @@
 /** A log takes space as it grows: short files first, with nothing lost between them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import { logDirectory } from '../../../src/storage/wal/reserve.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { logDirectory } from '../../../src/storage/wal/reserve.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
 import {
   append,
   assertContents,
@@ -13,7 +13,7 @@ import {
   openLog,
   recover,
   run,
-} from './log-fixture.js';
+} from './log-fixture.ts';
 
 const options = { segmentBytes: 8 * MiB, spareSegments: 2, staging: new Uint8Array(4 * MiB) };
 

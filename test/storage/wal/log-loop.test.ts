@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import { spaceLevels } from '../../../src/storage/wal/index.js';
-import { recordHeaderBytes } from '../../../src/storage/wal/record.js';
-import { logPhases } from '../../../src/storage/wal/ring.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { assertContents, folder, namesOf, recover } from './log-fixture.js';
-import { LoopUnderTest } from './loop-fixture.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import { spaceLevels } from '../../../src/storage/wal/index.ts';
+import { recordHeaderBytes } from '../../../src/storage/wal/record.ts';
+import { logPhases } from '../../../src/storage/wal/ring.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { assertContents, folder, namesOf, recover } from './log-fixture.ts';
+import { LoopUnderTest } from './loop-fixture.ts';
 
 function names(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `1/${i + 1}`);

@@ -1,12 +1,12 @@
 /** The reader shows what recovery shows, follows the writer, and refuses damage. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { LogReader, positionOf } from '../../../src/storage/wal/log-reader.js';
-import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { LogReader, positionOf } from '../../../src/storage/wal/log-reader.ts';
+import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 import {
   append,
   assertContents,
@@ -19,7 +19,7 @@ import {
   recover,
   run,
   segmentBytes,
-} from './log-fixture.js';
+} from './log-fixture.ts';
 
 const first = segmentBytes + segmentDataOffset;
 

@@ -1,11 +1,11 @@
 /** Requests reach the writer's methods by name, and a name that nobody knows is refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type LogWriter, readSuperblock, writeSuperblock } from '../../../src/storage/wal/index.js';
-import { answerRequest } from '../../../src/storage/wal/log-driver.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { append, dir, folder, identity, kernel, openLog, run } from './log-fixture.js';
+import { type LogWriter, readSuperblock, writeSuperblock } from '../../../src/storage/wal/index.ts';
+import { answerRequest } from '../../../src/storage/wal/log-driver.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { append, dir, folder, identity, kernel, openLog, run } from './log-fixture.ts';
 
 test('truncate, restart and status are answered by the writer', () => {
   const { writer } = openLog(folder());

@@ -1,23 +1,23 @@
 /** The log thread's life: marks when idle, requests, spares, full disks; its port is scripted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, isThemisError, MiB, ThemisError } from '../../../src/runtime/base/index.js';
-import type { Clock, FileSystem } from '../../../src/runtime/io/index.js';
+import { codeOf, isThemisError, MiB, ThemisError } from '../../../src/runtime/base/index.ts';
+import type { Clock, FileSystem } from '../../../src/runtime/io/index.ts';
 import {
   failure,
   type Outcome,
   type ThreadPort,
   type ThreadRequest,
-} from '../../../src/runtime/pool/index.js';
-import { LogThread, type LogThreadDeps } from '../../../src/storage/wal/log-thread.js';
-import type { LogWriterStatus } from '../../../src/storage/wal/log-writer.js';
-import { type Preparation, prepareFile } from '../../../src/storage/wal/preparation.js';
-import { logPhases, logWords } from '../../../src/storage/wal/ring.js';
-import { serveLogs } from '../../../src/storage/wal/serve-logs.js';
-import { spaceLevels } from '../../../src/storage/wal/space-plan.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { folder, namesOf, recover, segmentBytes } from './log-fixture.js';
-import { LoopUnderTest } from './loop-fixture.js';
+} from '../../../src/runtime/pool/index.ts';
+import { LogThread, type LogThreadDeps } from '../../../src/storage/wal/log-thread.ts';
+import type { LogWriterStatus } from '../../../src/storage/wal/log-writer.ts';
+import { type Preparation, prepareFile } from '../../../src/storage/wal/preparation.ts';
+import { logPhases, logWords } from '../../../src/storage/wal/ring.ts';
+import { serveLogs } from '../../../src/storage/wal/serve-logs.ts';
+import { spaceLevels } from '../../../src/storage/wal/space-plan.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { folder, namesOf, recover, segmentBytes } from './log-fixture.ts';
+import { LoopUnderTest } from './loop-fixture.ts';
 
 /**
  * A port that is asked whenever the thread found nothing to write. Each look takes the next step of

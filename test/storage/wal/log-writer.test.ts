@@ -1,11 +1,11 @@
 /** The writer: durability, fail-stop, marks, truncation, full disks. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { LogWriter } from '../../../src/storage/wal/log-writer.js';
-import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.js';
-import type { SyncMode } from '../../../src/storage/wal/sync-mode.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
+import type { LogWriter } from '../../../src/storage/wal/log-writer.ts';
+import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.ts';
+import type { SyncMode } from '../../../src/storage/wal/sync-mode.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
 import {
   append,
   dir,
@@ -15,7 +15,7 @@ import {
   recover,
   run,
   segmentBytes,
-} from './log-fixture.js';
+} from './log-fixture.ts';
 
 const first = segmentBytes + segmentDataOffset;
 

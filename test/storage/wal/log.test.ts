@@ -1,15 +1,15 @@
 /** The log as its producer sees it, over the loop and files in memory. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { Log } from '../../../src/storage/wal/log.js';
-import { LogInlineDriver } from '../../../src/storage/wal/log-inline-driver.js';
-import { logWords } from '../../../src/storage/wal/ring.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { assertContents, folder, namesOf, payloadOf, recover } from './log-fixture.js';
-import { LoopUnderTest } from './loop-fixture.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { Log } from '../../../src/storage/wal/log.ts';
+import { LogInlineDriver } from '../../../src/storage/wal/log-inline-driver.ts';
+import { logWords } from '../../../src/storage/wal/ring.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { assertContents, folder, namesOf, payloadOf, recover } from './log-fixture.ts';
+import { LoopUnderTest } from './loop-fixture.ts';
 
 interface World {
   readonly log: Log;

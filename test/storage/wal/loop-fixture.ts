@@ -1,15 +1,15 @@
 /** A log's loop over files in memory, with a producer that the test plays. */
-import { assert } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { LogLoop } from '../../../src/storage/wal/log-loop.js';
-import type { LogWriter, LogWriterDeps } from '../../../src/storage/wal/log-writer.js';
+import { assert } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { LogLoop } from '../../../src/storage/wal/log-loop.ts';
+import type { LogWriter, LogWriterDeps } from '../../../src/storage/wal/log-writer.ts';
 import {
   recordHeaderBytes,
   recordKinds,
   writeRecordHeader,
-} from '../../../src/storage/wal/record.js';
-import { logControlWords, logWords, RingWriter } from '../../../src/storage/wal/ring.js';
-import { openLog, payloadOf } from './log-fixture.js';
+} from '../../../src/storage/wal/record.ts';
+import { logControlWords, logWords, RingWriter } from '../../../src/storage/wal/ring.ts';
+import { openLog, payloadOf } from './log-fixture.ts';
 
 export class LoopUnderTest {
   readonly memory: Uint8Array;

@@ -1,18 +1,18 @@
 /** Files for the log, made elsewhere: whole, or left for another time, or a typed error. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createThrottle, setThrottle } from '../../../src/runtime/background/thread-throttle.js';
-import { isThemisError, MiB } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
+import { createThrottle, setThrottle } from '../../../src/runtime/background/thread-throttle.ts';
+import { isThemisError, MiB } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
 import {
   makeBallast,
   type Preparation,
   prepareFile,
-} from '../../../src/storage/wal/preparation.js';
-import { logControlWords, logPhases, logWords } from '../../../src/storage/wal/ring.js';
-import { SegmentPreallocator } from '../../../src/storage/wal/segment-preallocator.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { dir, folder } from './log-fixture.js';
+} from '../../../src/storage/wal/preparation.ts';
+import { logControlWords, logPhases, logWords } from '../../../src/storage/wal/ring.ts';
+import { SegmentPreallocator } from '../../../src/storage/wal/segment-preallocator.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { dir, folder } from './log-fixture.ts';
 
 const spare: Preparation = { kind: 'spare', directory: dir, segmentBytes: 2 * MiB, number: 4 };
 const ballastPath = `${dir}/ballast`;

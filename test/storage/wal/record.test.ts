@@ -8,8 +8,8 @@ import {
   recordBytes,
   recordHeaderBytes,
   writeRecordHeader,
-} from '../../../src/storage/wal/record.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/storage/wal/record.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('a record takes its header, its payload and padding to 8 bytes', () => {
   assert.is(recordBytes(0), 48);

@@ -8,9 +8,9 @@ import {
   rewriteRegion,
   saveAside,
   zeroRegion,
-} from '../../../src/storage/wal/recovery-repair.js';
-import type { MemoryFileSystem } from '../../doubles/index.js';
-import { dir, folder } from './log-fixture.js';
+} from '../../../src/storage/wal/recovery-repair.ts';
+import type { MemoryFileSystem } from '../../doubles/index.ts';
+import { dir, folder } from './log-fixture.ts';
 
 const path = `${dir}/log/0000000000000001.wal`;
 const segment = { sequence: 1, path, header: null, fileBytes: 65_536, tag: 1, headerRepair: null };

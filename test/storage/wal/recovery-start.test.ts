@@ -1,11 +1,11 @@
 /** Recovery from the applied record on: it reads little, and ends as a scan of everything does. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { LogWriter } from '../../../src/storage/wal/index.js';
-import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { LogWriter } from '../../../src/storage/wal/index.ts';
+import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
 import {
   append,
   assertContents,
@@ -16,7 +16,7 @@ import {
   optionsOf,
   recover,
   run,
-} from './log-fixture.js';
+} from './log-fixture.ts';
 
 const stream = 1;
 const seed = 52_001;

@@ -7,7 +7,7 @@ import {
   type RecoveryInputs,
   recoveryInputs,
   recoveryTable,
-} from '../../../src/storage/wal/recovery-table.js';
+} from '../../../src/storage/wal/recovery-table.ts';
 
 function allInputs(): RecoveryInputs[] {
   const found: RecoveryInputs[] = [];

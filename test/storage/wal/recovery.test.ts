@@ -1,10 +1,10 @@
 /** Recovery end to end: tails, damage, marks, headers, loss that was accepted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LogWriter } from '../../../src/storage/wal/log-writer.js';
-import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
+import { LogWriter } from '../../../src/storage/wal/log-writer.ts';
+import { segmentDataOffset, segmentName } from '../../../src/storage/wal/segment.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
 import {
   append,
   assertContents,
@@ -17,7 +17,7 @@ import {
   recover,
   run,
   segmentBytes,
-} from './log-fixture.js';
+} from './log-fixture.ts';
 
 const file = (sequence: number): string => `${dir}/log/${segmentName(sequence)}`;
 

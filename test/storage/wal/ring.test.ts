@@ -2,13 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { loadDiscard } from '../../../src/runtime/kernel/index.js';
-import { recordBytes, recordHeaderBytes, recordOffsets } from '../../../src/storage/wal/record.js';
-import { RingReader, RingWriter, unitsBetween } from '../../../src/storage/wal/ring.js';
-import { hasAddon } from '../../fixtures/addon.js';
-import * as fc from '../../fixtures/properties.js';
-import { testIf } from '../../runner/skip.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { loadDiscard } from '../../../src/runtime/kernel/index.ts';
+import { recordBytes, recordHeaderBytes, recordOffsets } from '../../../src/storage/wal/record.ts';
+import { RingReader, RingWriter, unitsBetween } from '../../../src/storage/wal/ring.ts';
+import { hasAddon } from '../../fixtures/addon.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { testIf } from '../../runner/skip.ts';
 
 function writeLength(memory: Uint8Array, payloadAt: number, length: number, mark: number): void {
   const view = new DataView(memory.buffer);

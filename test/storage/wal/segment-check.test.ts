@@ -1,12 +1,12 @@
 /** The check of a sealed segment beside the log's writer. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, KiB } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import { checkSegment, segmentName } from '../../../src/storage/wal/index.js';
-import { segmentDataOffset } from '../../../src/storage/wal/segment.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { append, dir, folder, kernel, openLog, run, segmentBytes } from './log-fixture.js';
+import { isThemisError, KiB } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import { checkSegment, segmentName } from '../../../src/storage/wal/index.ts';
+import { segmentDataOffset } from '../../../src/storage/wal/segment.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { append, dir, folder, kernel, openLog, run, segmentBytes } from './log-fixture.ts';
 
 const file = (sequence: number): string => `${dir}/log/${segmentName(sequence)}`;
 const staging = new Uint8Array(64 * KiB);

@@ -1,13 +1,13 @@
 /** Finding segments: order, identity, and which header copy counts. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import { encodeSegmentHeader, segmentTag } from '../../../src/storage/wal/segment.js';
-import { type FoundSegment, findSegments } from '../../../src/storage/wal/segment-files.js';
-import { SegmentStore } from '../../../src/storage/wal/segment-store.js';
-import type { MemoryFileSystem } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import { encodeSegmentHeader, segmentTag } from '../../../src/storage/wal/segment.ts';
+import { type FoundSegment, findSegments } from '../../../src/storage/wal/segment-files.ts';
+import { SegmentStore } from '../../../src/storage/wal/segment-store.ts';
+import type { MemoryFileSystem } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.ts';
 
 function headerOf(sequence: number, incarnation = identity.incarnation) {
   const own = { ...identity, incarnation };

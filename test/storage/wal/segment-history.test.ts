@@ -1,15 +1,15 @@
 /** Retired segments stay for the newest bytes of the log, however it is truncated. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
 import {
   historySequence,
   type LogWriter,
   segmentName,
   segmentSequence,
-} from '../../../src/storage/wal/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
+} from '../../../src/storage/wal/index.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
 import {
   append,
   dir,
@@ -19,7 +19,7 @@ import {
   recover,
   run,
   segmentBytes,
-} from './log-fixture.js';
+} from './log-fixture.ts';
 
 const keptSegments = 5;
 const options = { historyBytes: keptSegments * segmentBytes };

@@ -1,10 +1,10 @@
 /** Spares are filled in bounded steps and get their name only when they are zero and synced. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../src/runtime/base/index.js';
-import { SegmentPreallocator } from '../../../src/storage/wal/segment-preallocator.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { dir, folder } from './log-fixture.js';
+import { isThemisError } from '../../../src/runtime/base/index.ts';
+import { SegmentPreallocator } from '../../../src/storage/wal/segment-preallocator.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { dir, folder } from './log-fixture.ts';
 
 const mib = 1 << 20;
 

@@ -1,14 +1,14 @@
 /** The files of the log: spares are zero before use, segments have no holes, the ballast yields. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GiB, isThemisError, KiB, MiB } from '../../../src/runtime/base/index.js';
-import type { Space } from '../../../src/runtime/io/index.js';
-import { logDirectory, releaseReserve } from '../../../src/storage/wal/reserve.js';
-import { segmentDataOffset } from '../../../src/storage/wal/segment.js';
-import { SegmentStore } from '../../../src/storage/wal/segment-store.js';
-import { spaceLevels } from '../../../src/storage/wal/space-plan.js';
-import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.js';
-import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.js';
+import { GiB, isThemisError, KiB, MiB } from '../../../src/runtime/base/index.ts';
+import type { Space } from '../../../src/runtime/io/index.ts';
+import { logDirectory, releaseReserve } from '../../../src/storage/wal/reserve.ts';
+import { segmentDataOffset } from '../../../src/storage/wal/segment.ts';
+import { SegmentStore } from '../../../src/storage/wal/segment-store.ts';
+import { spaceLevels } from '../../../src/storage/wal/space-plan.ts';
+import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.ts';
+import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.ts';
 
 function storeOf(fs: MemoryFileSystem, spareSegments = 1, ballastBytes = 0): SegmentStore {
   const options = { fileSystem: fs, directory: dir, kernel, segmentBytes };

@@ -1,9 +1,9 @@
 /** The survey of what lies behind a bad place. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { segmentDataOffset, segmentName, segmentTag } from '../../../src/storage/wal/segment.js';
-import { SegmentSurvey } from '../../../src/storage/wal/segment-survey.js';
-import type { MemoryFileSystem } from '../../doubles/index.js';
+import { segmentDataOffset, segmentName, segmentTag } from '../../../src/storage/wal/segment.ts';
+import { SegmentSurvey } from '../../../src/storage/wal/segment-survey.ts';
+import type { MemoryFileSystem } from '../../doubles/index.ts';
 import {
   append,
   dir,
@@ -13,7 +13,7 @@ import {
   openLog,
   run,
   segmentBytes,
-} from './log-fixture.js';
+} from './log-fixture.ts';
 
 const path = `${dir}/log/${segmentName(1)}`;
 const tag = segmentTag(identity.clusterId, identity.incarnation, 1);

@@ -1,10 +1,10 @@
 /** The window slides forward, reads each byte about once, and knows what it could not read. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FileHandle, FileSystem } from '../../../src/runtime/io/index.js';
-import { SegmentWindow } from '../../../src/storage/wal/segment-window.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
-import { dir, folder } from './log-fixture.js';
+import type { FileHandle, FileSystem } from '../../../src/runtime/io/index.ts';
+import { SegmentWindow } from '../../../src/storage/wal/segment-window.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
+import { dir, folder } from './log-fixture.ts';
 
 const path = `${dir}/file`;
 const fileBytes = 10 * 4096;

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
@@ -10,9 +10,9 @@ import {
   segmentName,
   segmentSequence,
   segmentTag,
-} from '../../../src/storage/wal/segment.js';
-import * as fc from '../../fixtures/properties.js';
-import { identity, kernel } from './log-fixture.js';
+} from '../../../src/storage/wal/segment.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { identity, kernel } from './log-fixture.ts';
 
 const header = {
   identity,

@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { writeU64 } from '../../../src/runtime/base/index.js';
-import { hashEntries, indexEntries, versionAt } from '../../../src/storage/wal/snapshot-chunk.js';
-import { StateHash } from '../../../src/storage/wal/state-hash.js';
-import * as fc from '../../fixtures/properties.js';
-import { tableKernel } from './table-kernel.js';
+import { writeU64 } from '../../../src/runtime/base/index.ts';
+import { hashEntries, indexEntries, versionAt } from '../../../src/storage/wal/snapshot-chunk.ts';
+import { StateHash } from '../../../src/storage/wal/state-hash.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { tableKernel } from './table-kernel.ts';
 
 type Pair = readonly [Uint8Array, Uint8Array, number];
 

@@ -1,7 +1,7 @@
 /** The blocks of a snapshot file, and its names. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
 import {
   chunkHeaderBytes,
   chunkLengthMax,
@@ -15,9 +15,9 @@ import {
   sealOf,
   snapshotIndex,
   snapshotName,
-} from '../../../src/storage/wal/snapshot-file.js';
-import { headerOf } from './snapshot-fixture.js';
-import { tableKernel } from './table-kernel.js';
+} from '../../../src/storage/wal/snapshot-file.ts';
+import { headerOf } from './snapshot-fixture.ts';
+import { tableKernel } from './table-kernel.ts';
 
 const footer = {
   headerCrc: 0xfedcba98,

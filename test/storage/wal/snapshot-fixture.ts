@@ -1,12 +1,12 @@
 /** Snapshots for tests: a folder in memory, entries, and what reading gives. */
-import { codeOf } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
-import type { SnapshotHeader, SnapshotManifest } from '../../../src/storage/wal/snapshot-file.js';
-import { prepareSnapshots, snapshotPath } from '../../../src/storage/wal/snapshot-folder.js';
-import { openSnapshot } from '../../../src/storage/wal/snapshot-reader.js';
-import { SnapshotWriter } from '../../../src/storage/wal/snapshot-writer.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { tableKernel } from './table-kernel.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
+import type { SnapshotHeader, SnapshotManifest } from '../../../src/storage/wal/snapshot-file.ts';
+import { prepareSnapshots, snapshotPath } from '../../../src/storage/wal/snapshot-folder.ts';
+import { openSnapshot } from '../../../src/storage/wal/snapshot-reader.ts';
+import { SnapshotWriter } from '../../../src/storage/wal/snapshot-writer.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { tableKernel } from './table-kernel.ts';
 
 export interface Entry {
   readonly key: Uint8Array;

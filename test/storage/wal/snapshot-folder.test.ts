@@ -1,17 +1,17 @@
 /** The folder of snapshots: damaged ones are kept aside, sound ones are kept, no more than asked. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf } from '../../../src/runtime/base/index.js';
-import { encodeHeader, snapshotVersion } from '../../../src/storage/wal/snapshot-file.js';
+import { viewOf } from '../../../src/runtime/base/index.ts';
+import { encodeHeader, snapshotVersion } from '../../../src/storage/wal/snapshot-file.ts';
 import {
   adoptSnapshot,
   listSnapshots,
   prepareSnapshots,
   pruneSnapshots,
   snapshotPath,
-} from '../../../src/storage/wal/snapshot-folder.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
+} from '../../../src/storage/wal/snapshot-folder.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 import {
   dir,
   emptyFolder,
@@ -19,8 +19,8 @@ import {
   headerOf,
   identity,
   writeSnapshot,
-} from './snapshot-fixture.js';
-import { tableKernel } from './table-kernel.js';
+} from './snapshot-fixture.ts';
+import { tableKernel } from './table-kernel.ts';
 
 function folderWith(...indexes: number[]) {
   const fs = emptyFolder();

@@ -1,11 +1,11 @@
 /** Reading snapshots: no damage of the file is read as data. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { encodeFooter, encodeHeader, sealOf } from '../../../src/storage/wal/snapshot-file.js';
-import { snapshotPath } from '../../../src/storage/wal/snapshot-folder.js';
-import { openSnapshot, verifySnapshot } from '../../../src/storage/wal/snapshot-reader.js';
-import { FaultyFileSystem } from '../../doubles/index.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { encodeFooter, encodeHeader, sealOf } from '../../../src/storage/wal/snapshot-file.ts';
+import { snapshotPath } from '../../../src/storage/wal/snapshot-folder.ts';
+import { openSnapshot, verifySnapshot } from '../../../src/storage/wal/snapshot-reader.ts';
+import { FaultyFileSystem } from '../../doubles/index.ts';
 import {
   dir,
   emptyFolder,
@@ -14,8 +14,8 @@ import {
   identity,
   readAll,
   writeSnapshot,
-} from './snapshot-fixture.js';
-import { tableKernel } from './table-kernel.js';
+} from './snapshot-fixture.ts';
+import { tableKernel } from './table-kernel.ts';
 
 const path = snapshotPath(dir, 9);
 const entries = entriesOf(60);

@@ -2,17 +2,17 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
 import {
   listSnapshots,
   prepareSnapshots,
   snapshotPath,
-} from '../../../src/storage/wal/snapshot-folder.js';
-import { SnapshotWriter } from '../../../src/storage/wal/snapshot-writer.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/storage/wal/snapshot-folder.ts';
+import { SnapshotWriter } from '../../../src/storage/wal/snapshot-writer.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
 import {
   dir,
   emptyFolder,
@@ -20,8 +20,8 @@ import {
   headerOf,
   readAll,
   writeSnapshot,
-} from './snapshot-fixture.js';
-import { tableKernel } from './table-kernel.js';
+} from './snapshot-fixture.ts';
+import { tableKernel } from './table-kernel.ts';
 
 const path = snapshotPath(dir, 9);
 

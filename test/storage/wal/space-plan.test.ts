@@ -1,7 +1,7 @@
 /** The table of disk space is complete and unambiguous, and less space never relaxes a plan. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
 import {
   classify,
   levelWithState,
@@ -12,7 +12,7 @@ import {
   spaceInputs,
   spaceLevels,
   spaceTable,
-} from '../../../src/storage/wal/space-plan.js';
+} from '../../../src/storage/wal/space-plan.ts';
 
 const { ok, deletesOnly, scarce, electionsOnly } = spaceLevels;
 const usual: SpaceMeasure = {

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { StateHash } from '../../../src/storage/wal/state-hash.js';
-import * as fc from '../../fixtures/properties.js';
+import { StateHash } from '../../../src/storage/wal/state-hash.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 type Row = readonly [number, number, number, number, number];
 

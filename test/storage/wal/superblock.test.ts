@@ -1,8 +1,8 @@
 /** The superblock: every damage of every copy, and every state a crash can leave. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, viewOf } from '../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../src/runtime/io/index.js';
+import { codeOf, viewOf } from '../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../src/runtime/io/index.ts';
 import {
   encodeSuperblock,
   raiseInSuperblock,
@@ -10,10 +10,10 @@ import {
   type Superblock,
   superblockCopies,
   writeSuperblock,
-} from '../../../src/storage/wal/superblock.js';
-import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
-import { tableKernel } from './table-kernel.js';
+} from '../../../src/storage/wal/superblock.ts';
+import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
+import { tableKernel } from './table-kernel.ts';
 
 const blockBytes = 4096;
 const sectorBytes = 512;

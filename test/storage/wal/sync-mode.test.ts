@@ -2,12 +2,12 @@
 import { writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { OpenOptions } from '../../../src/runtime/io/files/file-system.js';
-import { nodeFileSystem } from '../../../src/runtime/io/index.js';
-import { openSynced, type SyncMode } from '../../../src/storage/wal/sync-mode.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { dir, folder } from './log-fixture.js';
+import type { OpenOptions } from '../../../src/runtime/io/files/file-system.ts';
+import { nodeFileSystem } from '../../../src/runtime/io/index.ts';
+import { openSynced, type SyncMode } from '../../../src/storage/wal/sync-mode.ts';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { dir, folder } from './log-fixture.ts';
 
 const path = `${dir}/file`;
 const modes: readonly SyncMode[] = ['direct', 'dsync', 'fdatasync', 'buffered'];

@@ -4,14 +4,14 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import type { SystemErrorCode } from '../../../src/runtime/io/system-error.js';
-import { LogInlineDriver } from '../../../src/storage/wal/log-inline-driver.js';
-import { logPhases } from '../../../src/storage/wal/ring.js';
-import type { SyncMode } from '../../../src/storage/wal/sync-mode.js';
-import { FaultyFileSystem, type FileOperation } from '../../doubles/index.js';
-import { folder, namesOf, recover } from './log-fixture.js';
-import { LoopUnderTest } from './loop-fixture.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import type { SystemErrorCode } from '../../../src/runtime/io/system-error.ts';
+import { LogInlineDriver } from '../../../src/storage/wal/log-inline-driver.ts';
+import { logPhases } from '../../../src/storage/wal/ring.ts';
+import type { SyncMode } from '../../../src/storage/wal/sync-mode.ts';
+import { FaultyFileSystem, type FileOperation } from '../../doubles/index.ts';
+import { folder, namesOf, recover } from './log-fixture.ts';
+import { LoopUnderTest } from './loop-fixture.ts';
 
 type Outcome = 'goes on' | 'THEMIS_LOG_FAILED';
 

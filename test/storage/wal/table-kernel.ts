@@ -1,6 +1,6 @@
 /** CRC32C from one table of 256: a kernel for tests that depends on no implementation. */
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import type { Kernel } from '../../../src/runtime/kernel/index.js';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import type { Kernel } from '../../../src/runtime/kernel/index.ts';
 
 const table = new Uint32Array(256).map((_, byte) => {
   let crc = byte;

@@ -1,10 +1,10 @@
 /** Zeros are written ahead of small batches only, and recovery is the same without them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, KiB, MiB } from '../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { FaultyFileSystem, type FileCall } from '../../doubles/index.js';
-import { append, assertContents, folder, openLog, recover, run } from './log-fixture.js';
+import { isThemisError, KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { FaultyFileSystem, type FileCall } from '../../doubles/index.ts';
+import { append, assertContents, folder, openLog, recover, run } from './log-fixture.ts';
 
 const options = { segmentBytes: 5 * MiB, staging: new Uint8Array(2 * MiB) };
 const later = { ...options, staging: new Uint8Array(2 * MiB) };

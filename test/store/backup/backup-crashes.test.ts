@@ -4,17 +4,17 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { backupPorts, openAnyStore } from '../../../src/api/database/open-any-store.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../src/runtime/config/index.js';
+import { backupPorts, openAnyStore } from '../../../src/api/database/open-any-store.ts';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { validateOptions } from '../../../src/runtime/config/index.ts';
 import {
   backgroundFilesOver,
   type FileSystem,
   nodeFileSystem,
-} from '../../../src/runtime/io/index.js';
-import { backUp } from '../../../src/store/backup/back-up.js';
-import type { PublicStore } from '../../../src/store/contract/public-store.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+} from '../../../src/runtime/io/index.ts';
+import { backUp } from '../../../src/store/backup/back-up.ts';
+import type { PublicStore } from '../../../src/store/contract/public-store.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const root = temporaryFolder();
 const changes = ['makeDirectory', 'rename', 'unlink', 'syncDirectory'] as const;

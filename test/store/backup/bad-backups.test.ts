@@ -9,12 +9,12 @@ import * as path from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore, storeOf } from '../../../src/api/database/index.js';
-import { restoreFrom } from '../../../src/api/database/restore.js';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
-import { sourceOfStore } from '../../../src/store/backup/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { skip } from '../../runner/skip.js';
+import { open, restore, storeOf } from '../../../src/api/database/index.ts';
+import { restoreFrom } from '../../../src/api/database/restore.ts';
+import { codeOf, MiB } from '../../../src/runtime/base/index.ts';
+import { sourceOfStore } from '../../../src/store/backup/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { skip } from '../../runner/skip.ts';
 
 const root = temporaryFolder();
 const film = 'film '.repeat(50_000);

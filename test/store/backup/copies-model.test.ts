@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
-import { open, restore, storeOf, type Themis } from '../../../src/api/database/index.js';
-import { codeOf, KiB, MiB, messageOf, must } from '../../../src/runtime/base/index.js';
-import { limits, type ThemisOptions } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
-import { Runs, runsKey } from '../../../src/storage/state/index.js';
-import { withLostRuns } from '../../fixtures/lost-runs.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, restore, storeOf, type Themis } from '../../../src/api/database/index.ts';
+import { codeOf, KiB, MiB, messageOf, must } from '../../../src/runtime/base/index.ts';
+import { limits, type ThemisOptions } from '../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../src/runtime/io/index.ts';
+import { Runs, runsKey } from '../../../src/storage/state/index.ts';
+import { withLostRuns } from '../../fixtures/lost-runs.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 interface Write {
   readonly value: string;

@@ -5,31 +5,31 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { storeOf } from '../../../src/api/database/index.js';
-import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { ShardLeader } from '../../../src/cluster/router/index.js';
-import { connect, open, restore, type Themis } from '../../../src/index.js';
-import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
+import { storeOf } from '../../../src/api/database/index.ts';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.ts';
+import { ShardLeader } from '../../../src/cluster/router/index.ts';
+import { connect, open, restore, type Themis } from '../../../src/index.ts';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.ts';
 import type {
   Attempt,
   TransactionOperation,
   Transactions,
-} from '../../../src/protocols/transaction/index.js';
-import { codeOf, MiB, must, ThemisError, Waiters } from '../../../src/runtime/base/index.js';
-import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
+} from '../../../src/protocols/transaction/index.ts';
+import { codeOf, MiB, must, ThemisError, Waiters } from '../../../src/runtime/base/index.ts';
+import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
 import {
   floorAbove,
   floorOf,
   isReserved,
   logIndexesMax,
   versionFloorKey,
-} from '../../../src/storage/state/index.js';
-import { fillStore, Pace, sourceOfStore } from '../../../src/store/backup/index.js';
-import { RestoreClaim } from '../../../src/store/backup/restore-claim.js';
-import { decodeRestore, type PublicStore, restoreKey } from '../../../src/store/contract/index.js';
-import { StreamSource, type WriteOperation } from '../../../src/store/writes/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { onSockets } from '../../worlds/nodes.js';
+} from '../../../src/storage/state/index.ts';
+import { fillStore, Pace, sourceOfStore } from '../../../src/store/backup/index.ts';
+import { RestoreClaim } from '../../../src/store/backup/restore-claim.ts';
+import { decodeRestore, type PublicStore, restoreKey } from '../../../src/store/contract/index.ts';
+import { StreamSource, type WriteOperation } from '../../../src/store/writes/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { onSockets } from '../../worlds/nodes.ts';
 
 const keys = Array.from({ length: 3_000 }, (_, at) => `key${String(at).padStart(4, '0')}`);
 const stored = (key: string) => key.repeat(100);

@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore, startNode } from '../../../src/index.js';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, restore, startNode } from '../../../src/index.ts';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const folder = `${temporaryFolder()}/backup`;
 

@@ -4,24 +4,24 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
-import { storeOf } from '../../../src/api/database/index.js';
+import { storeOf } from '../../../src/api/database/index.ts';
 import {
   type LostKeyRange,
   open,
   restore,
   type Themis,
   type ThemisOptions,
-} from '../../../src/index.js';
-import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
-import { openArchive, rehearse } from '../../../src/store/backup/index.js';
-import { Omissions } from '../../../src/store/backup/omissions.js';
-import { keyAt, load, valueAt } from '../../crash/large-state.js';
-import { testAddon } from '../../fixtures/addon.js';
-import { changeFile, tablesOf, wreckTable } from '../../fixtures/table-damage.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
-import { Stepped, stateAt } from './archive/archived.js';
+} from '../../../src/index.ts';
+import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.ts';
+import { openArchive, rehearse } from '../../../src/store/backup/index.ts';
+import { Omissions } from '../../../src/store/backup/omissions.ts';
+import { keyAt, load, valueAt } from '../../crash/large-state.ts';
+import { testAddon } from '../../fixtures/addon.ts';
+import { changeFile, tablesOf, wreckTable } from '../../fixtures/table-damage.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.ts';
+import { runCli } from '../../tools/cli/spawn-cli.ts';
+import { Stepped, stateAt } from './archive/archived.ts';
 
 const records = 3_000;
 const small = { segmentBytes: MiB, snapshotLogBytes: MiB, cacheBytes: MiB } as const;

@@ -20,14 +20,14 @@ import {
   restore,
   storeOf,
   type Themis,
-} from '../../../src/api/database/index.js';
-import { backupPorts } from '../../../src/api/database/open-any-store.js';
-import { codeOf, KiB, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../src/runtime/config/index.js';
-import { folderBytes } from '../../../src/runtime/io/index.js';
-import { type BackupPorts, backUp } from '../../../src/store/backup/index.js';
-import { joinedStores, lineageKey } from '../../../src/store/backup/lineage.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+} from '../../../src/api/database/index.ts';
+import { backupPorts } from '../../../src/api/database/open-any-store.ts';
+import { codeOf, KiB, MiB, must, ThemisError } from '../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../src/runtime/config/index.ts';
+import { folderBytes } from '../../../src/runtime/io/index.ts';
+import { type BackupPorts, backUp } from '../../../src/store/backup/index.ts';
+import { joinedStores, lineageKey } from '../../../src/store/backup/lineage.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const root = temporaryFolder();
 const small = { valueEncoding: 'buffer', durability: 'buffered', segmentBytes: 4 * MiB } as const;

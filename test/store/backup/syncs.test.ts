@@ -4,10 +4,10 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/api/database/index.js';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
-import { SystemError } from '../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open } from '../../../src/api/database/index.ts';
+import { codeOf, MiB } from '../../../src/runtime/base/index.ts';
+import { SystemError } from '../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const { fsync, fsyncSync, fdatasyncSync } = fs;
 const large = 'large'.padEnd(2 * MiB);

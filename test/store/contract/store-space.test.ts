@@ -4,12 +4,12 @@ import * as path from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/api/database/index.js';
-import { KiB } from '../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../src/runtime/config/index.js';
-import { unlessRefused } from '../../../src/runtime/io/index.js';
-import { tableBytesOf } from '../../fixtures/table-damage.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open } from '../../../src/api/database/index.ts';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../src/runtime/config/index.ts';
+import { unlessRefused } from '../../../src/runtime/io/index.ts';
+import { tableBytesOf } from '../../fixtures/table-damage.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const root = temporaryFolder();
 /** So that LevelDB cannot make it smaller. */

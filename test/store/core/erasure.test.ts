@@ -3,15 +3,15 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis, type ThemisError } from '../../../src/index.js';
-import { KiB } from '../../../src/runtime/base/index.js';
-import { identityName } from '../../../src/storage/device/device-identity.js';
-import { sweepKeysMax } from '../../../src/store/core/commit/expiry-sweeper.js';
-import { testAddon, testKernel } from '../../fixtures/addon.js';
-import { filesWith, markedValue, newMark } from '../../fixtures/stored-bytes.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { withClock } from '../../fixtures/thread-clock.js';
-import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
+import { open, type Themis, type ThemisError } from '../../../src/index.ts';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import { identityName } from '../../../src/storage/device/device-identity.ts';
+import { sweepKeysMax } from '../../../src/store/core/commit/expiry-sweeper.ts';
+import { testAddon, testKernel } from '../../fixtures/addon.ts';
+import { filesWith, markedValue, newMark } from '../../fixtures/stored-bytes.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { withClock } from '../../fixtures/thread-clock.ts';
+import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.ts';
 
 const drop = { history: 'drop' } as const;
 const keys = Array.from({ length: 600 }, (_, at) => `key-${String(at).padStart(4, '0')}`);

@@ -1,7 +1,7 @@
 /** A log that a test commits and makes room in. */
 
-import type { ReplicatedLog } from '../../../src/protocols/consensus/index.js';
-import { bufferOf, type ThemisError } from '../../../src/runtime/base/index.js';
+import type { ReplicatedLog } from '../../../src/protocols/consensus/index.ts';
+import { bufferOf, type ThemisError } from '../../../src/runtime/base/index.ts';
 import {
   commandHeaderBytes,
   commandOperations,
@@ -10,8 +10,8 @@ import {
   operationKeyBytes,
   operationKind,
   operationKinds,
-} from '../../../src/storage/state/index.js';
-import { operationValueBytes } from '../../../src/storage/state/records/command.js';
+} from '../../../src/storage/state/index.ts';
+import { operationValueBytes } from '../../../src/storage/state/records/command.ts';
 
 export const memoryBytes = 1 << 20;
 

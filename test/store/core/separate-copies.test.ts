@@ -11,7 +11,7 @@ import {
   newMachine,
   openOn,
   statePath,
-} from '../../crash/memory-machine.js';
+} from '../../crash/memory-machine.ts';
 
 async function write(machine: Machine, prefix: string, count: number): Promise<void> {
   const { store } = await openOn(machine);

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../src/index.js';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../src/index.ts';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 function filesIn(folder: string): string[] {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });

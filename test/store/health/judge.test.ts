@@ -1,14 +1,14 @@
 /** The verdict on a cluster, by the reports of its nodes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CatchUp } from '../../../src/cluster/member/observe/catch-up.js';
-import { whyCatchingUp, whyNotStoring } from '../../../src/cluster/member/observe/node-checks.js';
-import { sumOfReports } from '../../../src/storage/blob/index.js';
-import type { ArchiveStatus, NodeReport, ReportedNode } from '../../../src/store/contract/index.js';
-import { judge } from '../../../src/store/health/index.js';
-import { clusterText } from '../../../src/tools/cli/cluster/text.js';
-import { createTerminal } from '../../../src/tools/cli/text/terminal.js';
-import { Capture } from '../../tools/cli/in-process.js';
+import { CatchUp } from '../../../src/cluster/member/observe/catch-up.ts';
+import { whyCatchingUp, whyNotStoring } from '../../../src/cluster/member/observe/node-checks.ts';
+import { sumOfReports } from '../../../src/storage/blob/index.ts';
+import type { ArchiveStatus, NodeReport, ReportedNode } from '../../../src/store/contract/index.ts';
+import { judge } from '../../../src/store/health/index.ts';
+import { clusterText } from '../../../src/tools/cli/cluster/text.ts';
+import { createTerminal } from '../../../src/tools/cli/text/terminal.ts';
+import { Capture } from '../../tools/cli/in-process.ts';
 
 type Replica = Partial<NodeReport['groups'][number]>;
 type Change = Partial<NodeReport> & {

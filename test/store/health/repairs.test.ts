@@ -6,12 +6,12 @@ import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, startNode, type Themis } from '../../../src/index.js';
-import { KiB, MiB, must, type ThemisEvent } from '../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../src/runtime/config/index.js';
-import { eventually } from '../../deploy/eventually.js';
-import { changeFile, rotTable, tablesOf, wreckTable } from '../../fixtures/table-damage.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { connect, open, startNode, type Themis } from '../../../src/index.ts';
+import { KiB, MiB, must, type ThemisEvent } from '../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../src/runtime/config/index.ts';
+import { eventually } from '../../deploy/eventually.ts';
+import { changeFile, rotTable, tablesOf, wreckTable } from '../../fixtures/table-damage.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const engine = { computeThreads: 1, segmentBytes: 8 * MiB };
 

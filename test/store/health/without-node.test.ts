@@ -1,7 +1,7 @@
 /** The one rule behind fences, stops and the console's warnings. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withoutNode } from '../../../src/store/health/index.js';
+import { withoutNode } from '../../../src/store/health/index.ts';
 
 /** A letter for each node from 1 on: a voter that counts, a voter that is down, a learner, none. */
 function groupOf(letters: string) {

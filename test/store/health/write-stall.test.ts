@@ -1,21 +1,21 @@
 /** A store whose writes do not commit is `failed`, although no check knows the cause. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { limits, validateOptions } from '../../../src/runtime/config/index.js';
-import { keepProcessAlive, MemoryNetwork } from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
-import { WriteStall } from '../../../src/store/health/index.js';
-import { pass, virtualRuntime } from '../../fixtures/virtual-runtime.js';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { limits, validateOptions } from '../../../src/runtime/config/index.ts';
+import { keepProcessAlive, MemoryNetwork } from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.ts';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.ts';
+import { WriteStall } from '../../../src/store/health/index.ts';
+import { pass, virtualRuntime } from '../../fixtures/virtual-runtime.ts';
 import {
   backendOnDisk,
   bytes,
   clusterOptions,
   newDisk,
   openOnBackends,
-} from '../../worlds/embedded.js';
+} from '../../worlds/embedded.ts';
 
 const noticeMs = limits.writeStallMs + 2 * limits.healthPollMs;
 

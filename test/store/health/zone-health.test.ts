@@ -2,13 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { criticalZones } from '../../../src/runtime/base/index.js';
-import type { Manifest } from '../../../src/storage/blob/index.js';
-import { PlacementTally } from '../../../src/storage/blob/placement-tally.js';
-import type { NodeReport, ReportedNode } from '../../../src/store/contract/index.js';
-import { judge } from '../../../src/store/health/index.js';
-import * as fc from '../../fixtures/properties.js';
-import { layouts } from '../../fixtures/zone-layouts.js';
+import { criticalZones } from '../../../src/runtime/base/index.ts';
+import type { Manifest } from '../../../src/storage/blob/index.ts';
+import { PlacementTally } from '../../../src/storage/blob/placement-tally.ts';
+import type { NodeReport, ReportedNode } from '../../../src/store/contract/index.ts';
+import { judge } from '../../../src/store/health/index.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { layouts } from '../../fixtures/zone-layouts.ts';
 
 interface Cluster {
   /** The zone of each node, from node 1 on. */

@@ -6,10 +6,10 @@ import {
   intervalOf,
   type KeyInterval,
   type KeyRange,
-} from '../../../src/runtime/base/index.js';
-import { pagesOf, rangeDamaged, type StoreCursor } from '../../../src/storage/state/index.js';
-import { AroundLost } from '../../../src/store/scans/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/runtime/base/index.ts';
+import { pagesOf, rangeDamaged, type StoreCursor } from '../../../src/storage/state/index.ts';
+import { AroundLost } from '../../../src/store/scans/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const numbers = Array.from({ length: 30 }, (_, at) => at);
 const key = (at: number) => Buffer.of(at);

@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../../src/runtime/base/index.js';
-import { KiB, MiB } from '../../../src/runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';
-import { BoundedMerge, ScanMemory } from '../../../src/store/scans/index.js';
-import * as fc from '../../fixtures/properties.js';
+import type { KeyRange } from '../../../src/runtime/base/index.ts';
+import { KiB, MiB } from '../../../src/runtime/base/index.ts';
+import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.ts';
+import { BoundedMerge, ScanMemory } from '../../../src/store/scans/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const value = Buffer.alloc(200 * KiB);
 const keys = Array.from({ length: 12 }, (_, at) => 2 * at);

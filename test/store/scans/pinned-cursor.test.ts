@@ -2,11 +2,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MergedCursor } from '../../../src/protocols/transaction/index.js';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';
-import { ListCursor, PinnedCursor } from '../../../src/store/scans/index.js';
-import { lastingPins } from '../../api/database/lasting-pins.js';
+import { MergedCursor } from '../../../src/protocols/transaction/index.ts';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.ts';
+import { ListCursor, PinnedCursor } from '../../../src/store/scans/index.ts';
+import { lastingPins } from '../../api/database/lasting-pins.ts';
 
 /** Returns one key a read. `answered` runs after the key is taken, as a lost answer does. */
 function shardOf(keys: string, answered: (read: number) => Promise<void>): StoreCursor {

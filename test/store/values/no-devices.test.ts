@@ -1,8 +1,8 @@
 /** A cluster refuses what would need devices, and says what it takes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import { noDevices } from '../../../src/store/values/index.js';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import { noDevices } from '../../../src/store/values/index.ts';
 
 test('work on devices is refused by name', async () => {
   const error: unknown = await noDevices.addDevice('/x', false).catch((caught: unknown) => caught);

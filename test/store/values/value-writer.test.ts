@@ -1,16 +1,16 @@
 /** Where values go: small ones into the log, large ones to the devices first, then their name. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, Deferred, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
-import type { BlobDraft, BlobWriteStream } from '../../../src/storage/blob/index.js';
-import type { Committer } from '../../../src/store/core/commit/committer.js';
-import { type BlobSink, ValueWriter } from '../../../src/store/values/value-writer.js';
-import { drainStalledMs } from '../../../src/store/writes/ordered-writes.js';
-import { StreamSource } from '../../../src/store/writes/stream-source.js';
-import type { WriteOperation } from '../../../src/store/writes/write-operation.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { hasCode } from '../../fixtures/failures.js';
+import { codeOf, Deferred, type ErrorCode, ThemisError } from '../../../src/runtime/base/index.ts';
+import { limits } from '../../../src/runtime/config/index.ts';
+import type { BlobDraft, BlobWriteStream } from '../../../src/storage/blob/index.ts';
+import type { Committer } from '../../../src/store/core/commit/committer.ts';
+import { type BlobSink, ValueWriter } from '../../../src/store/values/value-writer.ts';
+import { drainStalledMs } from '../../../src/store/writes/ordered-writes.ts';
+import { StreamSource } from '../../../src/store/writes/stream-source.ts';
+import type { WriteOperation } from '../../../src/store/writes/write-operation.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { hasCode } from '../../fixtures/failures.ts';
 
 const inlineBytesMax = 10;
 const key = Buffer.from('key');

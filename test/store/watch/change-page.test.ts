@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isInRange, nameOf } from '../../../src/protocols/transaction/index.js';
-import { commandOf } from '../../../src/store/backup/archive/runs.js';
+import { isInRange, nameOf } from '../../../src/protocols/transaction/index.ts';
+import { commandOf } from '../../../src/store/backup/archive/runs.ts';
 import {
   ChangePageBuilder,
   commitsOf,
   packPage,
   unpackPage,
-} from '../../../src/store/watch/index.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/store/watch/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const key = fc.uint8Array({ maxLength: 2, max: 2 });
 const range = fc.record({ gt: key, gte: key, lt: key, lte: key }, { requiredKeys: [] });

@@ -1,8 +1,8 @@
 /** Watches that read a commit at different times hold one copy of each long value. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../../src/runtime/base/index.js';
-import { SharedChanges } from '../../../src/store/watch/shared-changes.js';
+import { KiB } from '../../../src/runtime/base/index.ts';
+import { SharedChanges } from '../../../src/store/watch/shared-changes.ts';
 
 test('a long value is copied once for its version, key and bytes', () => {
   const changes = new SharedChanges();

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SpanIndex } from '../../../src/store/watch/index.js';
-import * as fc from '../../fixtures/properties.js';
+import { SpanIndex } from '../../../src/store/watch/index.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const name = fc.string({ unit: fc.constantFrom('\u0000', 'a', 'b', '\u00ff'), maxLength: 3 });
 const spans = fc.array(fc.record({ low: name, high: fc.option(name), isRemoved: fc.boolean() }), {

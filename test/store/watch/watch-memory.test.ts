@@ -2,15 +2,15 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Deferred, KiB } from '../../../src/runtime/base/index.js';
-import { nodeTimers } from '../../../src/runtime/io/index.js';
+import { Deferred, KiB } from '../../../src/runtime/base/index.ts';
+import { nodeTimers } from '../../../src/runtime/io/index.ts';
 import {
   commandHeaderBytes,
   operationBytes,
   operationKinds,
   writeCommandHeader,
   writeOperation,
-} from '../../../src/storage/state/index.js';
+} from '../../../src/storage/state/index.ts';
 import {
   type ChangeFeed,
   ChangePageBuilder,
@@ -18,9 +18,9 @@ import {
   logsOfOne,
   Watches,
   type WatchSince,
-} from '../../../src/store/watch/index.js';
-import { WatchMemory } from '../../../src/store/watch/watch-memory.js';
-import * as fc from '../../fixtures/properties.js';
+} from '../../../src/store/watch/index.ts';
+import { WatchMemory } from '../../../src/store/watch/watch-memory.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const bytesMax = 64 * KiB;
 const pageCommands = 16;

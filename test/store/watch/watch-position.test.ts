@@ -1,9 +1,9 @@
 /** Positions of watches as text, and text that is none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { Runs } from '../../../src/storage/state/index.js';
-import { indexesOf, positionOf, readPosition } from '../../../src/store/watch/watch-position.js';
+import { codeOf, must } from '../../../src/runtime/base/index.ts';
+import { Runs } from '../../../src/storage/state/index.ts';
+import { indexesOf, positionOf, readPosition } from '../../../src/store/watch/watch-position.ts';
 
 const [storeId, otherId] = ['000000001267'.padEnd(32, 'f'), 'f'.repeat(32)];
 

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { counterValue } from '../../../src/store/writes/increment.js';
-import * as fc from '../../fixtures/properties.js';
+import { counterValue } from '../../../src/store/writes/increment.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 function expectedOf(text: string): unknown {
   if (text.length > 22 || !/^(?:0|-?[1-9]\d*)$/.test(text)) return 'not-integer';

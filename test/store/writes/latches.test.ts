@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
-import { type Latch, Latches } from '../../../src/store/writes/latches.js';
-import * as fc from '../../fixtures/properties.js';
+import { codeOf, ThemisError } from '../../../src/runtime/base/index.ts';
+import { type Latch, Latches } from '../../../src/store/writes/latches.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const keyOf = (number: number) => Uint8Array.of(number);
 const key = fc.nat(3);

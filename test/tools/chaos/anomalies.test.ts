@@ -1,28 +1,28 @@
 /** Write skew, stale scans, wrong pages and late transactions: their workloads and their judges. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/api/database/index.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { evidenceOf } from '../../../src/tools/chaos/evidence.js';
-import { allWorkloads } from '../../../src/tools/chaos/workloads/all-workloads.js';
-import { type CounterEntry, findWrongSums } from '../../../src/tools/chaos/workloads/counters.js';
-import { firstShardOf } from '../../../src/tools/chaos/workloads/first-shards.js';
-import { leases } from '../../../src/tools/chaos/workloads/leases.js';
+import type { Themis } from '../../../src/api/database/index.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { evidenceOf } from '../../../src/tools/chaos/evidence.ts';
+import { allWorkloads } from '../../../src/tools/chaos/workloads/all-workloads.ts';
+import { type CounterEntry, findWrongSums } from '../../../src/tools/chaos/workloads/counters.ts';
+import { firstShardOf } from '../../../src/tools/chaos/workloads/first-shards.ts';
+import { leases } from '../../../src/tools/chaos/workloads/leases.ts';
 import {
   findWrongPages,
   type PageEntry,
   type RankedItem,
   type ReadPage,
   rankChanges,
-} from '../../../src/tools/chaos/workloads/page-history.js';
-import { withMethods } from '../../../src/tools/chaos/workloads/recorded-keys.js';
-import { type ScanEntry, scans } from '../../../src/tools/chaos/workloads/scans.js';
-import { skew } from '../../../src/tools/chaos/workloads/skew.js';
-import type { WorkloadWorker } from '../../../src/tools/chaos/workloads/workload.js';
-import type { WorkloadName } from '../../../src/tools/chaos/workloads/workload-names.js';
-import { type KeyEvent, writtenKeys } from '../../../src/tools/checker/index.js';
-import { Machine } from '../cli/in-process.js';
-import { placeOf, workerOf } from './places.js';
+} from '../../../src/tools/chaos/workloads/page-history.ts';
+import { withMethods } from '../../../src/tools/chaos/workloads/recorded-keys.ts';
+import { type ScanEntry, scans } from '../../../src/tools/chaos/workloads/scans.ts';
+import { skew } from '../../../src/tools/chaos/workloads/skew.ts';
+import type { WorkloadWorker } from '../../../src/tools/chaos/workloads/workload.ts';
+import type { WorkloadName } from '../../../src/tools/chaos/workloads/workload-names.ts';
+import { type KeyEvent, writtenKeys } from '../../../src/tools/checker/index.ts';
+import { Machine } from '../cli/in-process.ts';
+import { placeOf, workerOf } from './places.ts';
 
 type AnyWorker = WorkloadWorker<unknown>;
 

@@ -1,12 +1,12 @@
 /** The end of a run: keys, replicas, collections and jobs are compared with what clients did. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { compareKeysWithHistory } from '../../../src/tools/chaos/compare-keys.js';
+import { compareKeysWithHistory } from '../../../src/tools/chaos/compare-keys.ts';
 import {
   judgeComparisons,
   type PrintedComparison,
-} from '../../../src/tools/chaos/compare-replicas.js';
-import { collections } from '../../../src/tools/chaos/workloads/collections.js';
+} from '../../../src/tools/chaos/compare-replicas.ts';
+import { collections } from '../../../src/tools/chaos/workloads/collections.ts';
 import {
   type EmptiedQueue,
   findInJobEnds,
@@ -14,12 +14,12 @@ import {
   type JobEntry,
   type JobFate,
   jobPolicy,
-} from '../../../src/tools/chaos/workloads/job-history.js';
-import { everyWrite } from '../../../src/tools/chaos/workloads/register-calls.js';
-import { fireVolley, shapes } from '../../../src/tools/chaos/workloads/shapes.js';
-import type { KeyEvent } from '../../../src/tools/checker/index.js';
-import { Machine } from '../cli/in-process.js';
-import { workerOf } from './places.js';
+} from '../../../src/tools/chaos/workloads/job-history.ts';
+import { everyWrite } from '../../../src/tools/chaos/workloads/register-calls.ts';
+import { fireVolley, shapes } from '../../../src/tools/chaos/workloads/shapes.ts';
+import type { KeyEvent } from '../../../src/tools/checker/index.ts';
+import { Machine } from '../cli/in-process.ts';
+import { workerOf } from './places.ts';
 
 const comesTrue = async () => true;
 

@@ -2,24 +2,24 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { foundingMembers } from '../../../src/protocols/metadata/index.js';
-import { Deferred } from '../../../src/runtime/base/index.js';
-import { evidenceOf, prolong, showViolation } from '../../../src/tools/chaos/evidence.js';
-import { checkOf, type Evidence } from '../../../src/tools/chaos/report/run-report.js';
+import { foundingMembers } from '../../../src/protocols/metadata/index.ts';
+import { Deferred } from '../../../src/runtime/base/index.ts';
+import { evidenceOf, prolong, showViolation } from '../../../src/tools/chaos/evidence.ts';
+import { checkOf, type Evidence } from '../../../src/tools/chaos/report/run-report.ts';
 import {
   type CommitEntry,
   commits,
   committingAt,
-} from '../../../src/tools/chaos/workloads/commits.js';
-import { expiry } from '../../../src/tools/chaos/workloads/expiry.js';
-import { firstShards } from '../../../src/tools/chaos/workloads/first-shards.js';
-import { overwrites } from '../../../src/tools/chaos/workloads/overwrites.js';
-import { everyRead, everyWrite } from '../../../src/tools/chaos/workloads/register-calls.js';
-import { snapshots } from '../../../src/tools/chaos/workloads/snapshots.js';
-import { workloadNames } from '../../../src/tools/chaos/workloads/workload-names.js';
-import { step } from '../../../src/tools/checker/linearizability/key-value-model.js';
-import { Machine } from '../cli/in-process.js';
-import { placeOf, workerOf } from './places.js';
+} from '../../../src/tools/chaos/workloads/commits.ts';
+import { expiry } from '../../../src/tools/chaos/workloads/expiry.ts';
+import { firstShards } from '../../../src/tools/chaos/workloads/first-shards.ts';
+import { overwrites } from '../../../src/tools/chaos/workloads/overwrites.ts';
+import { everyRead, everyWrite } from '../../../src/tools/chaos/workloads/register-calls.ts';
+import { snapshots } from '../../../src/tools/chaos/workloads/snapshots.ts';
+import { workloadNames } from '../../../src/tools/chaos/workloads/workload-names.ts';
+import { step } from '../../../src/tools/checker/linearizability/key-value-model.ts';
+import { Machine } from '../cli/in-process.ts';
+import { placeOf, workerOf } from './places.ts';
 
 const recordsOf = (entries: readonly unknown[]) => ({ records: <T>() => entries as T[] });
 

@@ -7,10 +7,10 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { machineMs, nodeTimers, seededRandom } from '../../../src/runtime/io/index.js';
-import { workerUrls } from '../../../src/runtime/pool/index.js';
-import { Proxies } from '../../../src/tools/chaos/rig/proxies.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { machineMs, nodeTimers, seededRandom } from '../../../src/runtime/io/index.ts';
+import { workerUrls } from '../../../src/runtime/pool/index.ts';
+import { Proxies } from '../../../src/tools/chaos/rig/proxies.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 
 const thread = `
   import * as fs from 'node:fs';
@@ -59,7 +59,7 @@ test('the hit of a code probe survives a broken disk and a kill', () => {
 
 const heldStep = `
   import * as fs from 'node:fs';
-  import { breakAt } from '${new URL('../../../src/runtime/base/index.js', import.meta.url)}';
+  import { breakAt } from '${new URL('../../../src/runtime/base/index.ts', import.meta.url)}';
   const held = breakAt('split: closed');
   console.log(breakAt('split: copied'), await Promise.race([held, 'waits']));
   fs.renameSync('released', 'node-1.faults');

@@ -1,7 +1,7 @@
 /** The judge of the workload `meters` finds each kind of wrong answer and wrong state. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { findWrongMeters, type MeterEntry } from '../../../src/tools/chaos/workloads/meters.js';
+import { findWrongMeters, type MeterEntry } from '../../../src/tools/chaos/workloads/meters.ts';
 
 /** Calls that follow each other, as `event verdict total used`. The limit is 2. */
 function entriesOf(calls: string): MeterEntry[] {

@@ -1,10 +1,10 @@
 /** The context of workloads on a store of the test's own process. */
-import type { Themis } from '../../../src/api/database/index.js';
-import { machineMs, nodeTimers, seededRandom } from '../../../src/runtime/io/index.js';
-import { placeIn } from '../../../src/tools/chaos/workloads/all-workloads.js';
-import { KeyRecorder } from '../../../src/tools/chaos/workloads/key-recorder.js';
-import type { WorkloadWorker } from '../../../src/tools/chaos/workloads/workload.js';
-import type { KeyEvent } from '../../../src/tools/checker/index.js';
+import type { Themis } from '../../../src/api/database/index.ts';
+import { machineMs, nodeTimers, seededRandom } from '../../../src/runtime/io/index.ts';
+import { placeIn } from '../../../src/tools/chaos/workloads/all-workloads.ts';
+import { KeyRecorder } from '../../../src/tools/chaos/workloads/key-recorder.ts';
+import type { WorkloadWorker } from '../../../src/tools/chaos/workloads/workload.ts';
+import type { KeyEvent } from '../../../src/tools/checker/index.ts';
 
 export function placeOf(db: Themis, events: KeyEvent[] = []) {
   const nodesClock = { offsetMs: Date.now() - machineMs(), errorMs: 1_000 };

@@ -6,10 +6,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ChaosReport } from '../../../src/tools/chaos/index.js';
-import { connect, startNode } from '../../fixtures/shipped.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { finished, runCli, startCli } from '../cli/spawn-cli.js';
+import type { ChaosReport } from '../../../src/tools/chaos/index.ts';
+import { connect, startNode } from '../../fixtures/shipped.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { finished, runCli, startCli } from '../cli/spawn-cli.ts';
 
 function processesIn(folder: string): string[] {
   const { stdout } = spawnSync('ps', ['-A', '-ww', '-o', 'args'], { encoding: 'utf8' });

@@ -2,21 +2,21 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { chaosPage, chaosScenarios } from '../../../src/tools/chaos/index.js';
+import { chaosPage, chaosScenarios } from '../../../src/tools/chaos/index.ts';
 import {
   checkOf,
   figuresOf,
   inconclusive,
   worstOf,
-} from '../../../src/tools/chaos/report/run-report.js';
-import { timelineOf } from '../../../src/tools/chaos/report/timeline.js';
-import { findLeaseViolations } from '../../../src/tools/chaos/workloads/leases.js';
-import { watch } from '../../../src/tools/chaos/workloads/lists-and-bank.js';
-import { sagas } from '../../../src/tools/chaos/workloads/sagas.js';
-import { type CallTiming, isDefect } from '../../../src/tools/chaos/workloads/workload.js';
-import { findInCopy, writes } from '../../../src/tools/chaos/workloads/writes.js';
-import { Machine } from '../cli/in-process.js';
-import { placeOf } from './places.js';
+} from '../../../src/tools/chaos/report/run-report.ts';
+import { timelineOf } from '../../../src/tools/chaos/report/timeline.ts';
+import { findLeaseViolations } from '../../../src/tools/chaos/workloads/leases.ts';
+import { watch } from '../../../src/tools/chaos/workloads/lists-and-bank.ts';
+import { sagas } from '../../../src/tools/chaos/workloads/sagas.ts';
+import { type CallTiming, isDefect } from '../../../src/tools/chaos/workloads/workload.ts';
+import { findInCopy, writes } from '../../../src/tools/chaos/workloads/writes.ts';
+import { Machine } from '../cli/in-process.ts';
+import { placeOf } from './places.ts';
 
 type LeaseEntries = Parameters<typeof findLeaseViolations>[0];
 

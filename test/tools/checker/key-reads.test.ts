@@ -6,7 +6,7 @@ import {
   type KeyEvent,
   type KeyExpiry,
   type KeySighting,
-} from '../../../src/tools/checker/index.js';
+} from '../../../src/tools/checker/index.ts';
 
 interface Write {
   readonly outcome?: 'done' | 'refused' | 'unknown';

@@ -1,5 +1,5 @@
 /** The checkers as assertions, and the inputs that only tests give them. */
-import { assert, must } from '../../../src/runtime/base/index.js';
+import { assert, must } from '../../../src/runtime/base/index.ts';
 import {
   type Anomaly,
   type CheckedIsolation,
@@ -7,9 +7,9 @@ import {
   forbiddenOf,
   type ListSteps,
   type RecordedTransaction,
-} from '../../../src/tools/checker/index.js';
-import type { History } from '../../../src/tools/checker/linearizability/history.js';
-import type { KeyValueOperation } from '../../../src/tools/checker/linearizability/key-value-model.js';
+} from '../../../src/tools/checker/index.ts';
+import type { History } from '../../../src/tools/checker/linearizability/history.ts';
+import type { KeyValueOperation } from '../../../src/tools/checker/linearizability/key-value-model.ts';
 
 /** How many anomalies are shown. */
 const shownMax = 5;

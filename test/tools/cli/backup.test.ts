@@ -3,11 +3,11 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/api/database/index.js';
-import { MiB } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { largeValue, Machine, machineWithLarge } from './in-process.js';
-import { runCli } from './spawn-cli.js';
+import { open } from '../../../src/api/database/index.ts';
+import { MiB } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { largeValue, Machine, machineWithLarge } from './in-process.ts';
+import { runCli } from './spawn-cli.ts';
 
 const inStore = ['--dir', 'd'];
 const inOther = ['--dir', 'other'];

@@ -1,14 +1,14 @@
 /** themis bench: what is handed over. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseBenchArguments, suiteNames } from '../../../bench/main.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { overviewText } from '../../../src/tools/cli/bench/overview-text.js';
-import { benchWords } from '../../../src/tools/cli/bench/run.js';
-import { commands } from '../../../src/tools/cli/commands.js';
-import { Settings } from '../../../src/tools/cli/common/settings.js';
-import { createStyle } from '../../../src/tools/cli/text/style.js';
-import { textWidth } from '../../../src/tools/cli/text/text-width.js';
+import { parseBenchArguments, suiteNames } from '../../../bench/main.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { overviewText } from '../../../src/tools/cli/bench/overview-text.ts';
+import { benchWords } from '../../../src/tools/cli/bench/run.ts';
+import { commands } from '../../../src/tools/cli/commands.ts';
+import { Settings } from '../../../src/tools/cli/common/settings.ts';
+import { createStyle } from '../../../src/tools/cli/text/style.ts';
+import { textWidth } from '../../../src/tools/cli/text/text-width.ts';
 
 const command = must(
   commands.find(({ path }) => path[0] === 'bench'),

@@ -6,13 +6,13 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readWholeFile } from '../../../src/tools/cli/common/read-file.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { blocksOf, pages } from '../../manual/pages.js';
-import { byOpenssl, caExtensions, hasOpenssl, openssl } from '../../network/security/openssl.js';
-import { testIf } from '../../runner/skip.js';
-import { Machine } from './in-process.js';
-import { runCli } from './spawn-cli.js';
+import { readWholeFile } from '../../../src/tools/cli/common/read-file.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { blocksOf, pages } from '../../manual/pages.ts';
+import { byOpenssl, caExtensions, hasOpenssl, openssl } from '../../network/security/openssl.ts';
+import { testIf } from '../../runner/skip.ts';
+import { Machine } from './in-process.ts';
+import { runCli } from './spawn-cli.ts';
 
 interface Shown {
   readonly file: string;
@@ -208,7 +208,7 @@ test('keys on a real disk are their owner’s alone', async () => {
 });
 
 testIf(hasOpenssl, 'openssl')('the manual’s commands for openssl make a valid folder', async () => {
-  const manual = fileURLToPath(new URL('../../../../docs/SECURITY.md', import.meta.url));
+  const manual = fileURLToPath(new URL('../../../docs/SECURITY.md', import.meta.url));
   const [, script = ''] =
     /```sh\n(openssl req[\s\S]*?)```/.exec(fs.readFileSync(manual, 'utf8')) ?? [];
   assert.ok(script.includes('urn:themis:node:shop:1'));

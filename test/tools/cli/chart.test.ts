@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bar, gauge, renderBars } from '../../../src/tools/cli/text/chart.js';
-import { textWidth } from '../../../src/tools/cli/text/text-width.js';
-import * as fc from '../../fixtures/properties.js';
+import { bar, gauge, renderBars } from '../../../src/tools/cli/text/chart.ts';
+import { textWidth } from '../../../src/tools/cli/text/text-width.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('a bar has eight steps a column', () => {
   assert.is(bar(8, 8, 4), '████');

@@ -2,9 +2,9 @@
 import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import * as fc from '../../fixtures/properties.js';
-import '../../../src/index.js';
-import { Machine } from './in-process.js';
+import * as fc from '../../fixtures/properties.ts';
+import '../../../src/index.ts';
+import { Machine } from './in-process.ts';
 
 async function withRecords(records: object[], ttlMs?: number) {
   const machine = new Machine();

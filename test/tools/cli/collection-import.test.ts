@@ -2,9 +2,9 @@
 import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import '../../../src/index.js';
-import type { IndexDefinition } from '../../../src/modules/collection/index.js';
-import { Machine } from './in-process.js';
+import '../../../src/index.ts';
+import type { IndexDefinition } from '../../../src/modules/collection/index.ts';
+import { Machine } from './in-process.ts';
 
 /** A string arrives character by character, so that every token crosses the end of a chunk. */
 async function imported(input: string | Buffer, flags = '', machine = new Machine()) {

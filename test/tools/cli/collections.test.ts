@@ -2,14 +2,14 @@
 import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseTupleKey } from '../../../src/api/level/index.js';
+import { parseTupleKey } from '../../../src/api/level/index.ts';
 import {
   findCollections,
   prefixOfApplication,
   type Themis,
-} from '../../../src/modules/collection/index.js';
-import '../../../src/index.js';
-import { Machine } from './in-process.js';
+} from '../../../src/modules/collection/index.ts';
+import '../../../src/index.ts';
+import { Machine } from './in-process.ts';
 
 const orders = [
   { id: 1, invoice: 'A', placed: new Date(0), cents: 300n, $note: new Set([Buffer.of(1)]) },

@@ -1,13 +1,13 @@
 /** The declarations of all commands: complete, teaching, and the same flag everywhere the same. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { commands } from '../../../src/tools/cli/commands.js';
-import { engineFlags } from '../../../src/tools/cli/common/engine-flags.js';
-import { exitCodeMeanings } from '../../../src/tools/cli/common/exit-codes.js';
-import { flagName, flagSyntax } from '../../../src/tools/cli/common/flag.js';
-import { globalFlags } from '../../../src/tools/cli/common/global-flags.js';
-import { textWidth } from '../../../src/tools/cli/text/text-width.js';
-import { Machine } from './in-process.js';
+import { commands } from '../../../src/tools/cli/commands.ts';
+import { engineFlags } from '../../../src/tools/cli/common/engine-flags.ts';
+import { exitCodeMeanings } from '../../../src/tools/cli/common/exit-codes.ts';
+import { flagName, flagSyntax } from '../../../src/tools/cli/common/flag.ts';
+import { globalFlags } from '../../../src/tools/cli/common/global-flags.ts';
+import { textWidth } from '../../../src/tools/cli/text/text-width.ts';
+import { Machine } from './in-process.ts';
 
 const shown = commands.filter((command) => command.isHidden !== true);
 

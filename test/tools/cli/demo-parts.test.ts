@@ -2,10 +2,10 @@
 // own process: it sets variables of the environment
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { Child } from '../../../src/tools/cli/demo/child.js';
-import { Ledger } from '../../../src/tools/cli/demo/ledger.js';
-import { waitFor } from '../../../src/tools/cli/demo/scene.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { Child } from '../../../src/tools/cli/demo/child.ts';
+import { Ledger } from '../../../src/tools/cli/demo/ledger.ts';
+import { waitFor } from '../../../src/tools/cli/demo/scene.ts';
 
 const { signal } = new AbortController();
 

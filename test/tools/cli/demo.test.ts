@@ -4,12 +4,12 @@
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { Ledger } from '../../../src/tools/cli/demo/ledger.js';
-import { workerWrite } from '../../../src/tools/cli/demo/writer.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { Machine } from './in-process.js';
-import { finished, runCli, startCli } from './spawn-cli.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { Ledger } from '../../../src/tools/cli/demo/ledger.ts';
+import { workerWrite } from '../../../src/tools/cli/demo/writer.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { Machine } from './in-process.ts';
+import { finished, runCli, startCli } from './spawn-cli.ts';
 
 const { signal } = new AbortController();
 

@@ -1,7 +1,7 @@
 /** themis device, scrub, repair and status, with large values on three devices. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { largeValue, Machine, machineWithLarge } from './in-process.js';
+import { largeValue, Machine, machineWithLarge } from './in-process.ts';
 
 const inStore = ['--dir', 'd', '--redundancy', '2+1'];
 

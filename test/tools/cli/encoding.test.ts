@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeText, encodeBytes, textEncodings } from '../../../src/tools/cli/common/encoding.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import * as fc from '../../fixtures/properties.js';
+import { decodeText, encodeBytes, textEncodings } from '../../../src/tools/cli/common/encoding.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 test('what is encoded decodes to the same bytes, in whatever encoding was used', async () => {
   await fc.assert(

@@ -1,14 +1,14 @@
 /** The engine's options as flags. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { optionTable, validateOptions } from '../../../src/runtime/config/index.js';
+import { optionTable, validateOptions } from '../../../src/runtime/config/index.ts';
 import {
   demoEngineFlags,
   engineFlags,
   engineOptions,
-} from '../../../src/tools/cli/common/engine-flags.js';
-import { environmentName } from '../../../src/tools/cli/common/flag.js';
-import { resolveSettings } from '../../../src/tools/cli/common/settings.js';
+} from '../../../src/tools/cli/common/engine-flags.ts';
+import { environmentName } from '../../../src/tools/cli/common/flag.ts';
+import { resolveSettings } from '../../../src/tools/cli/common/settings.ts';
 
 test('every option that a person can decide is a flag, with the engine’s own variable', () => {
   for (const flag of engineFlags) {

@@ -1,7 +1,7 @@
 /** themis get, put, delete and scan. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { largeValue, Machine, machineWithLarge } from './in-process.js';
+import { largeValue, Machine, machineWithLarge } from './in-process.ts';
 
 const bytes = Buffer.from([0, 255, 10, 65]);
 const inStore = ['--dir', 'd'];

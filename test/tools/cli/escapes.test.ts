@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { escapedText } from '../../../src/tools/cli/text/escapes.js';
-import * as fc from '../../fixtures/properties.js';
-import { Machine } from './in-process.js';
+import { escapedText } from '../../../src/tools/cli/text/escapes.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { Machine } from './in-process.ts';
 
 const hostile = 'a\u001b[2J\u001b[31m\u009b2J\r\u202e\nforged';
 /** Begins the progress bar. */

@@ -1,9 +1,9 @@
 /** themis export while its snapshot is lost. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { storeOf, type Themis } from '../../../src/api/database/index.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { Machine } from './in-process.js';
+import { storeOf, type Themis } from '../../../src/api/database/index.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { Machine } from './in-process.ts';
 
 /** The first scan fails after so many entries. */
 const failingAfter = (entries: number) => (db: Themis) => {

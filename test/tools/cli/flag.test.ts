@@ -8,7 +8,7 @@ import {
   flagName,
   flagSyntax,
   parseFlag,
-} from '../../../src/tools/cli/common/flag.js';
+} from '../../../src/tools/cli/common/flag.ts';
 
 const onOff: Flag = { key: 'keysOnly', kind: 'switch', description: '' };
 const text: Flag = { key: 'dir', kind: 'text', placeholder: 'folder', description: '' };

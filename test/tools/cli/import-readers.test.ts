@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { textLines } from '../../../src/tools/cli/backup/text-lines.js';
-import { csvRows, type Quoting } from '../../../src/tools/cli/collection/input/csv-rows.js';
-import { jsonTexts } from '../../../src/tools/cli/collection/input/json-texts.js';
-import * as fc from '../../fixtures/properties.js';
+import { textLines } from '../../../src/tools/cli/backup/text-lines.ts';
+import { csvRows, type Quoting } from '../../../src/tools/cli/collection/input/csv-rows.ts';
+import { jsonTexts } from '../../../src/tools/cli/collection/input/json-texts.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const cuts = fc.array(fc.integer({ min: 1, max: 9 }));
 const lineOf = (before: string) => before.split(/\r\n?|\n/).length;

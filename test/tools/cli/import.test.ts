@@ -1,7 +1,7 @@
 /** themis import stores what a line says, or names the line and keeps those before it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Machine } from './in-process.js';
+import { Machine } from './in-process.ts';
 
 async function imported(input: Buffer, segmentBytes = 2 ** 20) {
   const machine = new Machine();

@@ -1,25 +1,25 @@
 /** Runs command lines inside the test's process, over memory: streams, files, stores. */
 import { Readable, Writable } from 'node:stream';
-import { Themis } from '../../../src/api/database/index.js';
-import type { UnfinishedTransactions } from '../../../src/protocols/transaction/index.js';
-import { MiB, ThemisError } from '../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../src/runtime/config/index.js';
+import { Themis } from '../../../src/api/database/index.ts';
+import type { UnfinishedTransactions } from '../../../src/protocols/transaction/index.ts';
+import { MiB, ThemisError } from '../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../src/runtime/config/index.ts';
 import {
   type Clock,
   nodeClock,
   nodeTimers,
   seededRandom,
   type Timers,
-} from '../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../../src/store/core/plain/open-store.js';
-import { commands } from '../../../src/tools/cli/commands.js';
-import type { Command, CommandEnvironment } from '../../../src/tools/cli/common/command.js';
-import type { ExitCode } from '../../../src/tools/cli/common/exit-codes.js';
-import { runProgram } from '../../../src/tools/cli/program.js';
-import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
-import { program } from './spawn-cli.js';
+} from '../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../src/runtime/kernel/index.ts';
+import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.ts';
+import { openStoreOn } from '../../../src/store/core/plain/open-store.ts';
+import { commands } from '../../../src/tools/cli/commands.ts';
+import type { Command, CommandEnvironment } from '../../../src/tools/cli/common/command.ts';
+import type { ExitCode } from '../../../src/tools/cli/common/exit-codes.ts';
+import { runProgram } from '../../../src/tools/cli/program.ts';
+import { MemoryFileSystem, MemoryStores } from '../../doubles/index.ts';
+import { program } from './spawn-cli.ts';
 
 /** Collects what is written; `tty` makes it look like a terminal of so many columns. */
 export class Capture extends Writable {

@@ -1,10 +1,10 @@
 /** Texts as editors save them, words that are no text, and words of other tools. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, decodeFileText } from '../../../src/runtime/base/index.js';
-import { checkWords } from '../../../src/tools/cli/input-text.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { Machine } from './in-process.js';
+import { codeOf, decodeFileText } from '../../../src/runtime/base/index.ts';
+import { checkWords } from '../../../src/tools/cli/input-text.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { Machine } from './in-process.ts';
 
 const text = '{"dir":"/work/café"}\r\n';
 

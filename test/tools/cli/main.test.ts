@@ -3,10 +3,10 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/api/database/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { testIf } from '../../runner/skip.js';
-import { finished, runCli, startCli } from './spawn-cli.js';
+import { open } from '../../../src/api/database/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { testIf } from '../../runner/skip.ts';
+import { finished, runCli, startCli } from './spawn-cli.ts';
 
 test('put, get, scan, delete and status, each in a process of its own', async () => {
   const cwd = temporaryFolder();

@@ -3,8 +3,8 @@
 import { stripVTControlCharacters as plain } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readWholeFile } from '../../../src/tools/cli/common/read-file.js';
-import { largeValue, machineWithLarge } from './in-process.js';
+import { readWholeFile } from '../../../src/tools/cli/common/read-file.ts';
+import { largeValue, machineWithLarge } from './in-process.ts';
 
 const inStore = ['--dir', 'd', '--redundancy', '2+1'];
 

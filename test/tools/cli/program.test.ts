@@ -1,11 +1,11 @@
 /** The command line from end to end, with commands made for the test. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ErrorCode, ThemisError } from '../../../src/runtime/base/index.js';
-import type { Command, RunCommand } from '../../../src/tools/cli/common/command.js';
-import { exitCodeMeanings, exitCodes } from '../../../src/tools/cli/common/exit-codes.js';
-import { PipeClosed } from '../../../src/tools/cli/text/terminal.js';
-import { Machine, type RunOptions } from './in-process.js';
+import { type ErrorCode, ThemisError } from '../../../src/runtime/base/index.ts';
+import type { Command, RunCommand } from '../../../src/tools/cli/common/command.ts';
+import { exitCodeMeanings, exitCodes } from '../../../src/tools/cli/common/exit-codes.ts';
+import { PipeClosed } from '../../../src/tools/cli/text/terminal.ts';
+import { Machine, type RunOptions } from './in-process.ts';
 
 function command(path: readonly string[], run: RunCommand, more: Partial<Command> = {}): Command {
   return {

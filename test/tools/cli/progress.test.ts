@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withTotals } from '../../../src/store/backup/index.js';
-import { startCopyDisplay } from '../../../src/tools/cli/backup/copy-display.js';
-import { startProgress } from '../../../src/tools/cli/text/progress.js';
-import { createTerminal } from '../../../src/tools/cli/text/terminal.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
-import { Capture } from './in-process.js';
+import { withTotals } from '../../../src/store/backup/index.ts';
+import { startCopyDisplay } from '../../../src/tools/cli/backup/copy-display.ts';
+import { startProgress } from '../../../src/tools/cli/text/progress.ts';
+import { createTerminal } from '../../../src/tools/cli/text/terminal.ts';
+import { ManualClock, memoryTimers } from '../../doubles/index.ts';
+import { Capture } from './in-process.ts';
 
 function start(tty: number | null) {
   const stdout = new Capture(tty);

@@ -1,11 +1,11 @@
 /** themis queue. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/api/database/index.js';
-import { openQueue } from '../../../src/modules/queue/index.js';
-import { JobStore } from '../../../src/modules/queue/job-store.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { Machine } from './in-process.js';
+import type { Themis } from '../../../src/api/database/index.ts';
+import { openQueue } from '../../../src/modules/queue/index.ts';
+import { JobStore } from '../../../src/modules/queue/job-store.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { Machine } from './in-process.ts';
 
 test('an operator finds, reads, retries and removes jobs', async () => {
   const machine = new Machine();

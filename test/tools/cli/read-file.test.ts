@@ -1,12 +1,12 @@
 /** Whole files. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FileSystem, nodeFileSystem } from '../../../src/runtime/io/index.js';
-import { readWholeFile } from '../../../src/tools/cli/common/read-file.js';
-import { MemoryFileSystem } from '../../doubles/index.js';
-import { codeThrown } from '../../fixtures/failures.js';
-import { testLinux } from '../../runner/skip.js';
-import { Machine } from './in-process.js';
+import { type FileSystem, nodeFileSystem } from '../../../src/runtime/io/index.ts';
+import { readWholeFile } from '../../../src/tools/cli/common/read-file.ts';
+import { MemoryFileSystem } from '../../doubles/index.ts';
+import { codeThrown } from '../../fixtures/failures.ts';
+import { testLinux } from '../../runner/skip.ts';
+import { Machine } from './in-process.ts';
 
 test('files of all sizes come back whole', () => {
   const machine = new Machine();

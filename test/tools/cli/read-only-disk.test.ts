@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { program, runCli } from './spawn-cli.js';
+import { open } from '../../../src/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { program, runCli } from './spawn-cli.ts';
 
 const name = 'a store on a read-only disk is read';
 const mount = 'mount --bind "$1" "$1" && mount -o remount,bind,ro "$1" && echo mounted >&2';

@@ -1,8 +1,8 @@
 /** themis saga list | show | resume: what an operator sees of sagas, and how one goes on. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../src/runtime/base/index.js';
-import { Machine } from './in-process.js';
+import { codeOf } from '../../../src/runtime/base/index.ts';
+import { Machine } from './in-process.ts';
 
 /** A saga that began with other steps than the ones that the application has now. */
 async function machineWithParked(): Promise<Machine> {

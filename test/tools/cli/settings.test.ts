@@ -1,14 +1,14 @@
 /** Settings: which source wins, and what is refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
-import type { Flag } from '../../../src/tools/cli/common/flag.js';
+import { codeOf, messageOf } from '../../../src/runtime/base/index.ts';
+import type { Flag } from '../../../src/tools/cli/common/flag.ts';
 import {
   readSettingsFile,
   resolveSettings,
   settingWords,
-} from '../../../src/tools/cli/common/settings.js';
-import { Machine } from './in-process.js';
+} from '../../../src/tools/cli/common/settings.ts';
+import { Machine } from './in-process.ts';
 
 const limit: Flag = {
   key: 'limit',

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../src/api/database/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { runCli } from './spawn-cli.js';
+import { open } from '../../../src/api/database/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { runCli } from './spawn-cli.ts';
 
 const folder = temporaryFolder();
 const run = (...words: string[]) => runCli([...words, '--dir', 'data'], { cwd: folder });

@@ -3,9 +3,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { withoutCloud } from '../../fixtures/without-cloud.js';
+import { withoutCloud } from '../../fixtures/without-cloud.ts';
 
-export const program = fileURLToPath(new URL('../../../bundle/admin/cli/main.js', import.meta.url));
+export const program = fileURLToPath(
+  new URL('../../../dist/bundle/admin/cli/main.js', import.meta.url),
+);
 
 export interface CliResult {
   readonly exit: number | null;

@@ -6,8 +6,8 @@ import {
   createTerminal,
   PipeClosed,
   tolerateBrokenPipe,
-} from '../../../src/tools/cli/text/terminal.js';
-import { Capture } from './in-process.js';
+} from '../../../src/tools/cli/text/terminal.ts';
+import { Capture } from './in-process.ts';
 
 function open(tty: number | null, env: Record<string, string> = {}, color = true) {
   const stdout = new Capture(tty);

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { renderTable } from '../../../src/tools/cli/text/table.js';
-import { fit, pad, printable, textWidth, wrap } from '../../../src/tools/cli/text/text-width.js';
-import * as fc from '../../fixtures/properties.js';
+import { renderTable } from '../../../src/tools/cli/text/table.ts';
+import { fit, pad, printable, textWidth, wrap } from '../../../src/tools/cli/text/text-width.ts';
+import * as fc from '../../fixtures/properties.ts';
 
 const red = '\u001b[31mred\u001b[39m';
 

@@ -1,9 +1,9 @@
 /** themis transaction list | show | resolve */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { listingOf, type TransactionStatus } from '../../../src/protocols/transaction/index.js';
-import { ThemisError } from '../../../src/runtime/base/index.js';
-import { Machine } from './in-process.js';
+import { listingOf, type TransactionStatus } from '../../../src/protocols/transaction/index.ts';
+import { ThemisError } from '../../../src/runtime/base/index.ts';
+import { Machine } from './in-process.ts';
 
 const transaction: TransactionStatus = {
   id: '2-17-4',

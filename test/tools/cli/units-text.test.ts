@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { countText, plural } from '../../../src/runtime/base/index.js';
-import { transferText } from '../../../src/tools/cli/common/transfer.js';
-import { LatencyRecorder } from '../../../src/tools/cli/text/latency.js';
+import { countText, plural } from '../../../src/runtime/base/index.ts';
+import { transferText } from '../../../src/tools/cli/common/transfer.ts';
+import { LatencyRecorder } from '../../../src/tools/cli/text/latency.ts';
 import {
   bytesText,
   durationText,
   rateText,
   throughputText,
-} from '../../../src/tools/cli/text/units-text.js';
+} from '../../../src/tools/cli/text/units-text.ts';
 
 test('bytes', () => {
   const cases: [number, string][] = [

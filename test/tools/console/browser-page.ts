@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path';
 import axe from 'axe-core';
 import { type Browser, launch, type Page } from 'puppeteer-core';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/runtime/base/index.js';
+import { must } from '../../../src/runtime/base/index.ts';
 
 export const looks = {
   light: { width: 1280, height: 860, scheme: 'light' },

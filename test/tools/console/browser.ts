@@ -9,13 +9,13 @@ import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as assert from 'uvu/assert';
-import { connect, open, type Themis } from '../../../src/index.js';
-import { must } from '../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { finished, startCli } from '../cli/spawn-cli.js';
-import { BrowserPage, looks, startChromium } from './browser-page.js';
-import { parkSaga } from './parked-saga.js';
-import { stockShop } from './shop.js';
+import { connect, open, type Themis } from '../../../src/index.ts';
+import { must } from '../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { finished, startCli } from '../cli/spawn-cli.ts';
+import { BrowserPage, looks, startChromium } from './browser-page.ts';
+import { parkSaga } from './parked-saga.ts';
+import { stockShop } from './shop.ts';
 
 const markup = '<img src=x onerror=alert(1)>';
 const storeViews = [

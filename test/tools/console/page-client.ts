@@ -8,7 +8,7 @@ import type {
   ConsoleAction,
   ConsoleJob,
   ConsoleViews,
-} from '../../../src/tools/console/model.js';
+} from '../../../src/tools/console/model.ts';
 
 export interface Sent {
   readonly method?: string;

@@ -1,5 +1,5 @@
 /** Parks a saga whose last step fails until the returned function is called. */
-import type { Themis } from '../../../src/api/database/index.js';
+import type { Themis } from '../../../src/api/database/index.ts';
 
 export async function parkSaga(store: Themis, id: string): Promise<() => void> {
   let isRepaired = false;

@@ -3,20 +3,20 @@
 import { execFileSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { applicationView, type Themis } from '../../../src/api/database/index.js';
-import { type Role, roles } from '../../../src/network/security/index.js';
-import { listingOf, type TransactionStatus } from '../../../src/protocols/transaction/index.js';
-import { must, ThemisError } from '../../../src/runtime/base/index.js';
-import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
-import type { GroupHealth, Health, NodeHealth } from '../../../src/store/contract/index.js';
-import { rangeOfWords } from '../../../src/tools/cli/collection/records.js';
-import { type ConsoleTarget, serveConsole } from '../../../src/tools/console/index.js';
-import type { ConsoleAction } from '../../../src/tools/console/model.js';
-import { clusterForecast } from '../../../src/tools/console/server/cluster-forecasts.js';
-import * as fc from '../../fixtures/properties.js';
-import { Machine } from '../cli/in-process.js';
-import { PageClient, type Sent } from './page-client.js';
-import { stockShop } from './shop.js';
+import { applicationView, type Themis } from '../../../src/api/database/index.ts';
+import { type Role, roles } from '../../../src/network/security/index.ts';
+import { listingOf, type TransactionStatus } from '../../../src/protocols/transaction/index.ts';
+import { must, ThemisError } from '../../../src/runtime/base/index.ts';
+import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.ts';
+import type { GroupHealth, Health, NodeHealth } from '../../../src/store/contract/index.ts';
+import { rangeOfWords } from '../../../src/tools/cli/collection/records.ts';
+import { type ConsoleTarget, serveConsole } from '../../../src/tools/console/index.ts';
+import type { ConsoleAction } from '../../../src/tools/console/model.ts';
+import { clusterForecast } from '../../../src/tools/console/server/cluster-forecasts.ts';
+import * as fc from '../../fixtures/properties.ts';
+import { Machine } from '../cli/in-process.ts';
+import { PageClient, type Sent } from './page-client.ts';
+import { stockShop } from './shop.ts';
 
 type Shop = Awaited<ReturnType<typeof stockShop>>;
 

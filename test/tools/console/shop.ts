@@ -1,8 +1,8 @@
 /** The data of a small shop: a collection with an index, and a queue with a failed job. */
 
-import { type Themis, typed } from '../../../src/index.js';
-import { openQueue } from '../../../src/modules/queue/index.js';
-import { eventually } from './page-client.js';
+import { type Themis, typed } from '../../../src/index.ts';
+import { openQueue } from '../../../src/modules/queue/index.ts';
+import { eventually } from './page-client.ts';
 
 interface Order {
   id: number;

@@ -7,8 +7,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP, type Socket } from 'node:net';
-import { rolesFor } from '../../../network/rpc/index.js';
-import type { AuditEntry } from '../../../network/security/index.js';
+import { rolesFor } from '../../../network/rpc/index.ts';
+import type { AuditEntry } from '../../../network/security/index.ts';
 import {
   errorCodes,
   escapedCharacter,
@@ -19,14 +19,14 @@ import {
   type StatusName,
   steeringCharacters,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type HttpReply, readJsonBody, type Timers, within } from '../../../runtime/io/index.js';
-import { AdminJobs } from './admin-jobs.js';
-import type { AdminNode } from './admin-node.js';
-import { openApiRoute } from './open-api.js';
-import { type AdminRoute, adminRoutes } from './routes.js';
-import { shaped } from './schemas.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type HttpReply, readJsonBody, type Timers, within } from '../../../runtime/io/index.ts';
+import { AdminJobs } from './admin-jobs.ts';
+import type { AdminNode } from './admin-node.ts';
+import { openApiRoute } from './open-api.ts';
+import { type AdminRoute, adminRoutes } from './routes.ts';
+import { shaped } from './schemas.ts';
 
 export interface AdminCaller {
   /** Null unless the caller is identified. */

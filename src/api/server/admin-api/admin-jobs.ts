@@ -1,8 +1,8 @@
 /** The repairs that were requested through this node's admin API. Kept in memory only. */
-import { assert, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { RepairJob } from '../../../storage/blob/index.js';
-import type { AdminNode } from './admin-node.js';
+import { assert, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { RepairJob } from '../../../storage/blob/index.ts';
+import type { AdminNode } from './admin-node.ts';
 
 export interface AdminJob
   extends Omit<RepairJob, 'documentId' | 'documentsLeft' | 'bytes' | 'bytesTotal'> {

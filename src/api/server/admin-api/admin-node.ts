@@ -1,12 +1,12 @@
 /** A node, as its admin API uses it. */
 
-import type { GatheredEvents } from '../../../network/session/index.js';
-import type { SagaStatus } from '../../../protocols/saga/index.js';
-import type { TransactionListing } from '../../../protocols/transaction/index.js';
-import type { EventQuery, EventRecorder } from '../../../runtime/events/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { RepairCounts, RepairJob, RepairRequest } from '../../../storage/blob/index.js';
-import type { Health } from '../../../store/contract/index.js';
+import type { GatheredEvents } from '../../../network/session/index.ts';
+import type { SagaStatus } from '../../../protocols/saga/index.ts';
+import type { TransactionListing } from '../../../protocols/transaction/index.ts';
+import type { EventQuery, EventRecorder } from '../../../runtime/events/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { RepairCounts, RepairJob, RepairRequest } from '../../../storage/blob/index.ts';
+import type { Health } from '../../../store/contract/index.ts';
 
 /** Methods throw THEMIS_UNAVAILABLE while the node starts or stops. */
 export interface AdminNode {

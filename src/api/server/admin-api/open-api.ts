@@ -1,9 +1,9 @@
 /** The description of the admin API in OpenAPI 3.1. */
 
-import { rolesFor } from '../../../network/rpc/index.js';
-import { packageVersion } from '../../../runtime/io/index.js';
-import { type AdminRoute, adminRoutes } from './routes.js';
-import { errorSchema, type Schema, text } from './schemas.js';
+import { rolesFor } from '../../../network/rpc/index.ts';
+import { packageVersion } from '../../../runtime/io/index.ts';
+import { type AdminRoute, adminRoutes } from './routes.ts';
+import { errorSchema, type Schema, text } from './schemas.ts';
 
 export const openApiRoute: AdminRoute = {
   method: 'GET',

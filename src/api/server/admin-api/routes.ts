@@ -1,14 +1,14 @@
 /** The calls of the admin API, as data: the server and the OpenAPI document are made from them. */
 
-import { nodeStateText } from '../../../protocols/metadata/index.js';
-import { type EventLevel, eventLevels, invalid } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { checkEventQuery } from '../../../runtime/events/index.js';
-import { sumOfReports } from '../../../storage/blob/index.js';
-import type { GroupHealth, Health } from '../../../store/contract/index.js';
-import type { AdminJobs } from './admin-jobs.js';
-import type { AdminNode } from './admin-node.js';
-import * as schemas from './schemas.js';
+import { nodeStateText } from '../../../protocols/metadata/index.ts';
+import { type EventLevel, eventLevels, invalid } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { checkEventQuery } from '../../../runtime/events/index.ts';
+import { sumOfReports } from '../../../storage/blob/index.ts';
+import type { GroupHealth, Health } from '../../../store/contract/index.ts';
+import type { AdminJobs } from './admin-jobs.ts';
+import type { AdminNode } from './admin-node.ts';
+import * as schemas from './schemas.ts';
 
 export interface AdminCall {
   readonly node: AdminNode;

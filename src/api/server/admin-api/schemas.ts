@@ -2,7 +2,7 @@
  * The answers of the admin API as JSON Schema. An answer has exactly the fields of its schema,
  * renamed to snake case, so the description cannot drift from the answers.
  */
-import { eventLevels } from '../../../runtime/base/index.js';
+import { eventLevels } from '../../../runtime/base/index.ts';
 
 export interface Schema {
   readonly type: string | readonly string[];

@@ -7,15 +7,15 @@
  *
  * Each step has a mark of its own, so no snapshot of LevelDB lives long, and a pass can be resumed.
  */
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause, type Timers } from '../../../runtime/io/index.js';
-import type { DigestQuery, RangeDigest } from '../../../storage/state/index.js';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause, type Timers } from '../../../runtime/io/index.ts';
+import type { DigestQuery, RangeDigest } from '../../../storage/state/index.ts';
 import type {
   ComparisonRequest,
   ReplicaDifference,
   ShardComparison,
-} from '../../../store/contract/index.js';
+} from '../../../store/contract/index.ts';
 
 export interface ComparedGroup {
   readonly group: number;

@@ -2,27 +2,27 @@
  * Compares the replicas of the groups that this node leads: daily, and on demand. The progress of
  * each group is a record in the store, so that it outlives restarts and changes of the leader.
  */
-import { votersOf } from '../../../protocols/consensus/index.js';
-import { type BackgroundPass, RateLimit } from '../../../runtime/background/index.js';
+import { votersOf } from '../../../protocols/consensus/index.ts';
+import { type BackgroundPass, RateLimit } from '../../../runtime/background/index.ts';
 import {
   harmless,
   isThemisError,
   plural,
   SerialQueue,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause, within } from '../../../runtime/io/index.js';
-import { probeKeysStart } from '../../../storage/state/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause, within } from '../../../runtime/io/index.ts';
+import { probeKeysStart } from '../../../storage/state/index.ts';
 import {
   type ComparisonRequest,
   notLeader,
   type ShardComparison,
-} from '../../../store/contract/index.js';
-import { capitalized, differenceText, groupName, named } from '../../../store/health/index.js';
-import { Duty, type NodeContext } from '../directory/node-context.js';
-import type { NodePeers } from '../peers/node-peers.js';
-import { type ComparedGroup, ComparisonPass } from './comparison-pass.js';
+} from '../../../store/contract/index.ts';
+import { capitalized, differenceText, groupName, named } from '../../../store/health/index.ts';
+import { Duty, type NodeContext } from '../directory/node-context.ts';
+import type { NodePeers } from '../peers/node-peers.ts';
+import { type ComparedGroup, ComparisonPass } from './comparison-pass.ts';
 
 /** The record of a group's newest pass. */
 interface PassProgress {

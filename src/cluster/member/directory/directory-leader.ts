@@ -23,13 +23,13 @@ import {
   type Topology,
   type TopologyUpdate,
   withMembers,
-} from '../../../protocols/metadata/index.js';
-import { invalid, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { renamed, upkeepOf } from './directory-upkeep.js';
-import { withFences } from './handshake.js';
-import { atNewestAddresses, nodesAt, sharesShard } from './known-nodes.js';
-import { Duty, type NodeContext } from './node-context.js';
+} from '../../../protocols/metadata/index.ts';
+import { invalid, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { renamed, upkeepOf } from './directory-upkeep.ts';
+import { withFences } from './handshake.ts';
+import { atNewestAddresses, nodesAt, sharesShard } from './known-nodes.ts';
+import { Duty, type NodeContext } from './node-context.ts';
 
 type LeaderContext = Pick<
   NodeContext,

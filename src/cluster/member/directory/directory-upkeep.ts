@@ -2,7 +2,7 @@
  * The metadata leader's automatic updates of the directory. Pure: computes the records to write
  * from the directory and the nodes' latest introductions.
  */
-import type { MemberName } from '../../../protocols/consensus/index.js';
+import type { MemberName } from '../../../protocols/consensus/index.ts';
 import {
   type GroupMembers,
   type Introduction,
@@ -13,8 +13,8 @@ import {
   type ShardRecord,
   type Topology,
   type TopologyUpdate,
-} from '../../../protocols/metadata/index.js';
-import { spareForStuckReplica, withSpareFor } from '../failover/spares.js';
+} from '../../../protocols/metadata/index.ts';
+import { spareForStuckReplica, withSpareFor } from '../failover/spares.ts';
 
 export interface Observations {
   /** The latest introduction of every reachable node, this one included. */

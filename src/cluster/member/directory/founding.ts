@@ -6,9 +6,9 @@ import {
   type Introduction,
   placedFounding,
   type Topology,
-} from '../../../protocols/metadata/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Runtime } from '../../../runtime/io/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Runtime } from '../../../runtime/io/index.ts';
 
 /** The newest answer of each other node, by its address. */
 type FounderAnswers = ReadonlyMap<string, Introduction>;

@@ -3,11 +3,11 @@
  * directory and each node's newest start.
  */
 
-import { checkLevel, type Introduction, isTakingPart } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { NodeLinks } from '../node-links.js';
+import { checkLevel, type Introduction, isTakingPart } from '../../../protocols/metadata/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { NodeLinks } from '../node-links.ts';
 
 export interface GossipDeps {
   readonly clock: Clock;

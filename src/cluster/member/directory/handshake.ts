@@ -31,10 +31,10 @@ import {
   type NodeMembership,
   type NodeStart,
   replicasWantedIn,
-} from '../../../protocols/metadata/index.js';
-import { invalid, must, probe, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { nodesAt } from './known-nodes.js';
+} from '../../../protocols/metadata/index.ts';
+import { invalid, must, probe, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { nodesAt } from './known-nodes.ts';
 
 export interface HandshakeState {
   readonly address: string;

@@ -3,8 +3,8 @@
  * node's folder has the newest start, but lacks the node's later promises and entries. It is
  * detected because it has fewer records than other nodes have seen.
  */
-import type { MemberName } from '../../../protocols/consensus/index.js';
-import { isOlderStart, type NodeJournals } from '../../../protocols/metadata/index.js';
+import type { MemberName } from '../../../protocols/consensus/index.ts';
+import { isOlderStart, type NodeJournals } from '../../../protocols/metadata/index.ts';
 
 /** Invariant: only a newer start, or a higher count in the same start, replaces an entry. */
 export class KnownJournals {

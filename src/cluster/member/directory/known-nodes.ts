@@ -1,15 +1,15 @@
 /** Pure questions about the cluster, answered from a node's copy of the directory. */
 
-import type { MemberName } from '../../../protocols/consensus/index.js';
+import type { MemberName } from '../../../protocols/consensus/index.ts';
 import type {
   FoundingPlan,
   NodeMembership,
   NodeRecord,
   ShardRecord,
-} from '../../../protocols/metadata/index.js';
-import type { ReplicaSummary } from '../../replica/index.js';
-import type { NodeOptions } from '../node.js';
-import { membersOf } from './directory-upkeep.js';
+} from '../../../protocols/metadata/index.ts';
+import type { ReplicaSummary } from '../../replica/index.ts';
+import type { NodeOptions } from '../node.ts';
+import { membersOf } from './directory-upkeep.ts';
 
 export function otherNodes(known: NodeMembership | null): readonly NodeRecord[] {
   return known?.nodes.filter(({ node }) => node !== known.self.node) ?? [];

@@ -13,8 +13,8 @@
  * Transfers end: gathering never splits a bundle, and balancing lowers the sum of the squares of
  * the nodes' shard counts. Nodes without a common group can act in parallel.
  */
-import type { GroupMembers, Introduction } from '../../../protocols/metadata/index.js';
-import { must } from '../../../runtime/base/index.js';
+import type { GroupMembers, Introduction } from '../../../protocols/metadata/index.ts';
+import { must } from '../../../runtime/base/index.ts';
 
 /** A reachable node, and the groups that it leads. */
 export interface LeadingNode {

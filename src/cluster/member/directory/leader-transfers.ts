@@ -5,11 +5,11 @@
  * leader-spread.ts chooses the groups and their receivers.
  */
 
-import type { Introduction, LoadReport, NodeRecord } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import { addressOf, sharesShard } from './known-nodes.js';
+import type { Introduction, LoadReport, NodeRecord } from '../../../protocols/metadata/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import { addressOf, sharesShard } from './known-nodes.ts';
 import {
   type HandOver,
   handOversOf,
@@ -17,8 +17,8 @@ import {
   leadsLast,
   reliefOf,
   wantingApart,
-} from './leader-spread.js';
-import { Duty, type NodeContext } from './node-context.js';
+} from './leader-spread.ts';
+import { Duty, type NodeContext } from './node-context.ts';
 
 /** Transfers that one call of `balance` tries in turn. */
 const transfersTriedMax = 2;

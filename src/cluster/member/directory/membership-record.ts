@@ -3,9 +3,9 @@
  * every node stores the start of every other node.
  */
 
-import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { assert, must, SerialQueue, Waiters } from '../../../runtime/base/index.js';
-import { atNewestAddresses } from './known-nodes.js';
+import type { NodeMembership } from '../../../protocols/metadata/index.ts';
+import { assert, must, SerialQueue, Waiters } from '../../../runtime/base/index.ts';
+import { atNewestAddresses } from './known-nodes.ts';
 
 interface Update {
   readonly next: (current: NodeMembership | null) => NodeMembership | null;

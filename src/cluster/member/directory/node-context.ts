@@ -1,13 +1,13 @@
 /** A running node, as its own parts see it. `NodeProcess` implements it and owns all parts. */
 
-import type { Introduction } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import type { EventFile } from '../../../runtime/events/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import type { NodeOptions, NodePhase } from '../node.js';
-import type { NodeData, NodeEnvironment } from '../node-links.js';
-import type { Gossip } from './gossip.js';
-import type { MembershipRecord } from './membership-record.js';
+import type { Introduction } from '../../../protocols/metadata/index.ts';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import type { EventFile } from '../../../runtime/events/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import type { NodeOptions, NodePhase } from '../node.ts';
+import type { NodeData, NodeEnvironment } from '../node-links.ts';
+import type { Gossip } from './gossip.ts';
+import type { MembershipRecord } from './membership-record.ts';
 
 export interface NodeContext {
   readonly environment: NodeEnvironment;

@@ -7,21 +7,21 @@ import type {
   NodeStart,
   NodeVitals,
   Topology,
-} from '../../../protocols/metadata/index.js';
-import { harmless, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type DiskTrouble, diskTroubleText, within } from '../../../runtime/io/index.js';
-import { MetricsArena } from '../../../runtime/telemetry/index.js';
-import { arenaText } from '../../../store/core/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import { fenceUpdate, hasEnded, needOf, requireNoNeed } from '../failover/fence-rules.js';
-import { definePowerCounters, PowerSwitch } from '../failover/power-switch.js';
-import type { DirectoryLeader } from './directory-leader.js';
-import { movingShards } from './directory-upkeep.js';
-import { isFenced, merged, replaced } from './handshake.js';
-import { otherNodes } from './known-nodes.js';
-import type { LeaderTransfers } from './leader-transfers.js';
-import type { NodeContext } from './node-context.js';
+} from '../../../protocols/metadata/index.ts';
+import { harmless, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type DiskTrouble, diskTroubleText, within } from '../../../runtime/io/index.ts';
+import { MetricsArena } from '../../../runtime/telemetry/index.ts';
+import { arenaText } from '../../../store/core/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import { fenceUpdate, hasEnded, needOf, requireNoNeed } from '../failover/fence-rules.ts';
+import { definePowerCounters, PowerSwitch } from '../failover/power-switch.ts';
+import type { DirectoryLeader } from './directory-leader.ts';
+import { movingShards } from './directory-upkeep.ts';
+import { isFenced, merged, replaced } from './handshake.ts';
+import { otherNodes } from './known-nodes.ts';
+import type { LeaderTransfers } from './leader-transfers.ts';
+import type { NodeContext } from './node-context.ts';
 
 /** Invariant: the need for a node is checked again within the update that commits its fence. */
 export class Failover {

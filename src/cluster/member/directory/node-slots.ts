@@ -3,13 +3,13 @@
  * lists it; the metadata leader moves slots to it.
  */
 
-import type { SlotMove } from '../../../protocols/metadata/index.js';
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { systemFailure } from '../../../runtime/io/index.js';
-import type { SplitReport } from '../../../store/contract/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import { Duty, type NodeContext } from './node-context.js';
-import { SlotMover } from './slot-mover.js';
+import type { SlotMove } from '../../../protocols/metadata/index.ts';
+import { messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { systemFailure } from '../../../runtime/io/index.ts';
+import type { SplitReport } from '../../../store/contract/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import { Duty, type NodeContext } from './node-context.ts';
+import { SlotMover } from './slot-mover.ts';
 
 type SlotsContext = Pick<NodeContext, 'record' | 'readyEngine' | 'store' | 'fail' | 'environment'>;
 

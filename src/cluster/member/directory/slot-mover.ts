@@ -22,13 +22,13 @@ import {
   type SlotMove,
   shardNumber,
   slotOf,
-} from '../../../protocols/metadata/index.js';
+} from '../../../protocols/metadata/index.ts';
 import {
   commandOperationBytes,
   nameOf,
   readCommand,
-} from '../../../protocols/transaction/index.js';
-import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.js';
+} from '../../../protocols/transaction/index.ts';
+import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.ts';
 import {
   breakAt,
   compareBytes,
@@ -37,10 +37,10 @@ import {
   must,
   probe,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   BlobReference,
   lapsedCount,
@@ -49,10 +49,10 @@ import {
   type StoreEntry,
   staysWithShard,
   versionFloorKey,
-} from '../../../storage/state/index.js';
-import type { SlotMoves, SlotPage, SplitReport } from '../../../store/contract/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
-import { SessionWriter, type ShardLeader } from '../../router/index.js';
+} from '../../../storage/state/index.ts';
+import type { SlotMoves, SlotPage, SplitReport } from '../../../store/contract/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
+import { SessionWriter, type ShardLeader } from '../../router/index.ts';
 
 export interface SlotMoverDeps {
   readonly kernel: Kernel;

@@ -1,12 +1,12 @@
 /** The store of a cluster whose nodes are all in this process. */
 
-import type { SlotMap } from '../../../protocols/metadata/index.js';
-import type { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { harmless, type ThemisEvent } from '../../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import { type EventQuery, selectEvents } from '../../../runtime/events/index.js';
-import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.js';
-import type { Scrape } from '../../../runtime/telemetry/index.js';
+import type { SlotMap } from '../../../protocols/metadata/index.ts';
+import type { BackgroundScheduler } from '../../../runtime/background/index.ts';
+import { harmless, type ThemisEvent } from '../../../runtime/base/index.ts';
+import type { ValidatedOptions } from '../../../runtime/config/index.ts';
+import { type EventQuery, selectEvents } from '../../../runtime/events/index.ts';
+import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.ts';
+import type { Scrape } from '../../../runtime/telemetry/index.ts';
 import {
   type ArchiveBinding,
   ErasureWaits,
@@ -15,21 +15,21 @@ import {
   requireErased,
   type ShardComparison,
   type StoreStatus,
-} from '../../../store/contract/index.js';
+} from '../../../store/contract/index.ts';
 import {
   type Backend,
   type EngineMetrics,
   inWords,
   type Metrics,
   type WatchHistory,
-} from '../../../store/core/index.js';
-import { caveatsOf, judge } from '../../../store/health/index.js';
-import type { SnapshotPins } from '../../../store/scans/index.js';
-import type { HistoryKeeper } from '../../../store/watch/index.js';
-import { type OpenReplica, tooWideFor } from '../../replica/index.js';
-import { eraseNodes, RoutedStore } from '../../router/index.js';
-import { placedShards } from '../observe/health-watch.js';
-import type { Cluster } from './cluster.js';
+} from '../../../store/core/index.ts';
+import { caveatsOf, judge } from '../../../store/health/index.ts';
+import type { SnapshotPins } from '../../../store/scans/index.ts';
+import type { HistoryKeeper } from '../../../store/watch/index.ts';
+import { type OpenReplica, tooWideFor } from '../../replica/index.ts';
+import { eraseNodes, RoutedStore } from '../../router/index.ts';
+import { placedShards } from '../observe/health-watch.ts';
+import type { Cluster } from './cluster.ts';
 
 export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;

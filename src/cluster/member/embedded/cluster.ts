@@ -1,6 +1,6 @@
 /** The nodes of an embedded cluster, as its router, its status and its health see them. */
-import { assert, messageOf, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { assert, messageOf, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import type {
   FragmentNode,
   GroupStatus,
@@ -8,12 +8,12 @@ import type {
   ReportedNode,
   ShardComparison,
   ShardService,
-} from '../../../store/contract/index.js';
-import type { Backend } from '../../../store/core/index.js';
-import type { ClusterNode, OpenReplica, ShardHost } from '../../replica/index.js';
-import { type ErasingNode, ShardLeader } from '../../router/index.js';
-import { type ClusterShape, nodeName } from '../stopped/cluster-folder.js';
-import type { LocalNode } from './local-node.js';
+} from '../../../store/contract/index.ts';
+import type { Backend } from '../../../store/core/index.ts';
+import type { ClusterNode, OpenReplica, ShardHost } from '../../replica/index.ts';
+import { type ErasingNode, ShardLeader } from '../../router/index.ts';
+import { type ClusterShape, nodeName } from '../stopped/cluster-folder.ts';
+import type { LocalNode } from './local-node.ts';
 
 /** Invariant: node n is at index n - 1, and is replaced only after `stopNodes`. */
 export class Cluster {

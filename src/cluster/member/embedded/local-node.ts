@@ -1,16 +1,16 @@
 /** One node of an embedded cluster. It runs the code of `themis node`, and tracks its start. */
 
-import { type ConsensusTiming, consensusTiming } from '../../../protocols/consensus/index.js';
-import { assert, Deferred } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ErasureAnswer, ErasureRequest, NodeReport } from '../../../store/contract/index.js';
-import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../replica/index.js';
-import { notServing } from '../directory/node-context.js';
-import type { NodeEnvironment, NodeOwner } from '../node-links.js';
-import type { NodeProcess } from '../start/node-process.js';
-import { startNodeOn } from '../start/start-node-on.js';
-import { nodeFolder, nodeName } from '../stopped/cluster-folder.js';
-import type { NodeReserves } from './node-reserves.js';
+import { type ConsensusTiming, consensusTiming } from '../../../protocols/consensus/index.ts';
+import { assert, Deferred } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ErasureAnswer, ErasureRequest, NodeReport } from '../../../store/contract/index.ts';
+import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../replica/index.ts';
+import { notServing } from '../directory/node-context.ts';
+import type { NodeEnvironment, NodeOwner } from '../node-links.ts';
+import type { NodeProcess } from '../start/node-process.ts';
+import { startNodeOn } from '../start/start-node-on.ts';
+import { nodeFolder, nodeName } from '../stopped/cluster-folder.ts';
+import type { NodeReserves } from './node-reserves.ts';
 
 export type StartStage =
   | { readonly kind: 'opening' }

@@ -3,10 +3,10 @@
  * and each log that closes fills its reserve from the free space. So the space that one node needs
  * to open, or that the file `cluster` needs, may be in the reserve of any other node.
  */
-import { SerialQueue } from '../../../runtime/base/index.js';
-import { isShortOfSpace, logDirectory } from '../../../storage/wal/index.js';
-import { isAway, NodeFolder, type NodeMachine } from '../../replica/index.js';
-import { nodeFolder } from '../stopped/cluster-folder.js';
+import { SerialQueue } from '../../../runtime/base/index.ts';
+import { isShortOfSpace, logDirectory } from '../../../storage/wal/index.ts';
+import { isAway, NodeFolder, type NodeMachine } from '../../replica/index.ts';
+import { nodeFolder } from '../stopped/cluster-folder.ts';
 
 /** Invariant: after any reserve was released, the nodes open one after another. */
 export class NodeReserves {

@@ -1,13 +1,13 @@
 /** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
 
-import { groupOf, SlotMap, shardTitle } from '../../../protocols/metadata/index.js';
-import { harmless, invalid, isLeaderLost, Undo } from '../../../runtime/base/index.js';
+import { groupOf, SlotMap, shardTitle } from '../../../protocols/metadata/index.ts';
+import { harmless, invalid, isLeaderLost, Undo } from '../../../runtime/base/index.ts';
 import {
   checkReplicasObjective,
   limits,
   type ValidatedOptions,
-} from '../../../runtime/config/index.js';
-import { countRepairs } from '../../../runtime/events/index.js';
+} from '../../../runtime/config/index.ts';
+import { countRepairs } from '../../../runtime/events/index.ts';
 import {
   backgroundFilesOver,
   makeWithParents,
@@ -15,10 +15,10 @@ import {
   type Runtime,
   systemFailure,
   type Timers,
-} from '../../../runtime/io/index.js';
-import { Runs, runsKey, unlessDamaged } from '../../../storage/state/index.js';
-import { identityBytes } from '../../../storage/wal/index.js';
-import { ArchiveBinding, type RecoveryReport } from '../../../store/contract/index.js';
+} from '../../../runtime/io/index.ts';
+import { Runs, runsKey, unlessDamaged } from '../../../storage/state/index.ts';
+import { identityBytes } from '../../../storage/wal/index.ts';
+import { ArchiveBinding, type RecoveryReport } from '../../../store/contract/index.ts';
 import {
   type Backend,
   type ClusterBackends,
@@ -26,15 +26,15 @@ import {
   clusterName,
   damageText,
   migrateReplicas,
-} from '../../../store/core/index.js';
-import { createPins } from '../../../store/scans/index.js';
-import type { Watches } from '../../../store/watch/index.js';
-import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.js';
-import { initialManifest } from '../stopped/cluster-folder.js';
-import { type FoundCluster, findCluster } from '../stopped/survey.js';
-import { Cluster } from './cluster.js';
-import { ClusterStore } from './cluster-store.js';
-import { ClusterStart } from './start-cluster.js';
+} from '../../../store/core/index.ts';
+import { createPins } from '../../../store/scans/index.ts';
+import type { Watches } from '../../../store/watch/index.ts';
+import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.ts';
+import { initialManifest } from '../stopped/cluster-folder.ts';
+import { type FoundCluster, findCluster } from '../stopped/survey.ts';
+import { Cluster } from './cluster.ts';
+import { ClusterStore } from './cluster-store.ts';
+import { ClusterStart } from './start-cluster.ts';
 
 const settlePollMs = 10;
 

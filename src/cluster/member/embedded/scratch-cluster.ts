@@ -1,24 +1,24 @@
 /** A read-only store with replicas: its nodes run in a temporary copy (stopped/scratch.ts). */
 
-import { codeOf, Undo } from '../../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
+import { codeOf, Undo } from '../../../runtime/base/index.ts';
+import type { ValidatedOptions } from '../../../runtime/config/index.ts';
 import {
   type FileSystem,
   nodeFileSystem,
   removeFolder,
   shadowFolder,
-} from '../../../runtime/io/index.js';
-import { historyName } from '../../../runtime/slo/index.js';
-import type { Health, PublicStore } from '../../../store/contract/index.js';
+} from '../../../runtime/io/index.ts';
+import { historyName } from '../../../runtime/slo/index.ts';
+import type { Health, PublicStore } from '../../../store/contract/index.ts';
 import {
   type ClusterBackends,
   checkFolderAt,
   clusterName,
   isNodeName,
   unchangingStore,
-} from '../../../store/core/index.js';
-import { copyNodeFolder, readingDevices, ScratchFolders } from '../stopped/scratch.js';
-import { openClusterOn } from './open-cluster.js';
+} from '../../../store/core/index.ts';
+import { copyNodeFolder, readingDevices, ScratchFolders } from '../stopped/scratch.ts';
+import { openClusterOn } from './open-cluster.ts';
 
 /** Opens a cluster without a change to its folders. Throws what opening one throws. */
 export async function openScratchCluster(

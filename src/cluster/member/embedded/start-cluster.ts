@@ -8,7 +8,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { NodeMembership } from '../../../protocols/metadata/index.js';
+import type { NodeMembership } from '../../../protocols/metadata/index.ts';
 import {
   assert,
   Deferred,
@@ -16,12 +16,12 @@ import {
   messageOf,
   type ThemisError,
   Waiters,
-} from '../../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
-import { EventLog } from '../../../runtime/events/index.js';
-import { type Network, RunDeadline, systemFailure } from '../../../runtime/io/index.js';
-import { type PublicStore, skipLostVersions } from '../../../store/contract/index.js';
-import { type Backend, lostName, nodeFileName } from '../../../store/core/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../../runtime/config/index.ts';
+import { EventLog } from '../../../runtime/events/index.ts';
+import { type Network, RunDeadline, systemFailure } from '../../../runtime/io/index.ts';
+import { type PublicStore, skipLostVersions } from '../../../store/contract/index.ts';
+import { type Backend, lostName, nodeFileName } from '../../../store/core/index.ts';
 import {
   canContinue,
   compareLogs,
@@ -34,22 +34,22 @@ import {
   portsOf,
   requireMovable,
   setAside,
-} from '../../replica/index.js';
-import { newestStarts } from '../directory/handshake.js';
-import { MemoryLinks } from '../memory-links.js';
-import { unlinkDurably } from '../stopped/apply.js';
+} from '../../replica/index.ts';
+import { newestStarts } from '../directory/handshake.ts';
+import { MemoryLinks } from '../memory-links.ts';
+import { unlinkDurably } from '../stopped/apply.ts';
 import {
   type ClusterManifest,
   nodeFolder,
   readCluster,
   writeCluster,
-} from '../stopped/cluster-folder.js';
-import { forkedLogs, type MissingNode, majorityLost } from '../stopped/findings.js';
-import { recoverReplicas } from '../stopped/recover-replicas.js';
-import { type ReplicasSurvey, surveyReplicas } from '../stopped/survey.js';
-import type { Cluster } from './cluster.js';
-import { LocalNode, type StartStage } from './local-node.js';
-import { NodeReserves } from './node-reserves.js';
+} from '../stopped/cluster-folder.ts';
+import { forkedLogs, type MissingNode, majorityLost } from '../stopped/findings.ts';
+import { recoverReplicas } from '../stopped/recover-replicas.ts';
+import { type ReplicasSurvey, surveyReplicas } from '../stopped/survey.ts';
+import type { Cluster } from './cluster.ts';
+import { LocalNode, type StartStage } from './local-node.ts';
+import { NodeReserves } from './node-reserves.ts';
 
 export interface ClusterStartDeps {
   readonly options: ValidatedOptions;

@@ -13,7 +13,7 @@
  * the file that replaces it is durable.
  */
 
-import { groupOf, type Topology } from '../../../protocols/metadata/index.js';
+import { groupOf, type Topology } from '../../../protocols/metadata/index.ts';
 import {
   harmless,
   isLeaderLost,
@@ -21,17 +21,17 @@ import {
   messageOf,
   must,
   SerialQueue,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { within } from '../../../runtime/io/index.ts';
 import {
   type ErasureAnswer,
   type ErasureRequest,
   ErasureWaits,
   type Obstacle,
   type ShardService,
-} from '../../../store/contract/index.js';
-import { eraseLog, lostKeys } from '../../../store/core/index.js';
+} from '../../../store/contract/index.ts';
+import { eraseLog, lostKeys } from '../../../store/core/index.ts';
 import {
   type ClusterNode,
   eraseFragments,
@@ -41,10 +41,10 @@ import {
   type ShardHost,
   shardFolder,
   unreadyReplica,
-} from '../../replica/index.js';
-import type { ShardLeader } from '../../router/index.js';
-import { placedGroups } from '../directory/known-nodes.js';
-import { type NodeContext, notServing } from '../directory/node-context.js';
+} from '../../replica/index.ts';
+import type { ShardLeader } from '../../router/index.ts';
+import { placedGroups } from '../directory/known-nodes.ts';
+import { type NodeContext, notServing } from '../directory/node-context.ts';
 
 type LaterRequest = Exclude<ErasureRequest, { readonly step: 'begin' }>;
 

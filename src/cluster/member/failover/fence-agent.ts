@@ -3,16 +3,16 @@
  * exits with 0 for success; for the action `status`, 0 means on and 2 means off.
  */
 
-import type { NodeRecord } from '../../../protocols/metadata/index.js';
-import { decodeFileText, invalid, messageOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { BackgroundFiles, ProgramEnd, RunProgram, Timers } from '../../../runtime/io/index.js';
+import type { NodeRecord } from '../../../protocols/metadata/index.ts';
+import { decodeFileText, invalid, messageOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { BackgroundFiles, ProgramEnd, RunProgram, Timers } from '../../../runtime/io/index.ts';
 import {
   agentInput,
   defaultFenceOptions,
   type FenceOptions,
   parseFenceOptions,
-} from './fence-options.js';
+} from './fence-options.ts';
 
 export interface FenceAgentDeps {
   /** The program's name, for messages. */

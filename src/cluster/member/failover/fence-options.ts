@@ -8,8 +8,8 @@
  * Messages never quote a line, because it may hold a password.
  */
 
-import type { NodeRecord } from '../../../protocols/metadata/index.js';
-import { hostPortOf, invalid } from '../../../runtime/base/index.js';
+import type { NodeRecord } from '../../../protocols/metadata/index.ts';
+import { hostPortOf, invalid } from '../../../runtime/base/index.ts';
 
 interface FenceOption {
   /** Null: for every node. */

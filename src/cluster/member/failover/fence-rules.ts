@@ -3,7 +3,7 @@
  * a node is to end its incarnation in the directory: all nodes refuse that process and its folder.
  */
 
-import type { MemberName } from '../../../protocols/consensus/index.js';
+import type { MemberName } from '../../../protocols/consensus/index.ts';
 import {
   type Introduction,
   inState,
@@ -11,11 +11,11 @@ import {
   type NodeRecord,
   type Topology,
   type TopologyUpdate,
-} from '../../../protocols/metadata/index.js';
-import { invalid, ThemisError } from '../../../runtime/base/index.js';
-import { groupName, withoutNode } from '../../../store/health/index.js';
-import { isSameMember } from '../../replica/index.js';
-import { withSpareFor } from './spares.js';
+} from '../../../protocols/metadata/index.ts';
+import { invalid, ThemisError } from '../../../runtime/base/index.ts';
+import { groupName, withoutNode } from '../../../store/health/index.ts';
+import { isSameMember } from '../../replica/index.ts';
+import { withSpareFor } from './spares.ts';
 
 export interface NodeNeed {
   /** `unknown` is temporary: it ends with an election or a survey. */

@@ -11,10 +11,10 @@
  * `PowerState` lasts for one leadership. Attempts are stored in the directory, and survive it.
  */
 
-import type { Introduction, PowerOffRecord, Topology } from '../../../protocols/metadata/index.js';
-import { isPresent } from '../../../protocols/metadata/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { isCurrent, needOf } from './fence-rules.js';
+import type { Introduction, PowerOffRecord, Topology } from '../../../protocols/metadata/index.ts';
+import { isPresent } from '../../../protocols/metadata/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { isCurrent, needOf } from './fence-rules.ts';
 
 export interface PowerView {
   readonly nowMs: number;

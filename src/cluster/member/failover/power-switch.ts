@@ -15,13 +15,13 @@ import {
   type PowerOffRecord,
   type Topology,
   type TopologyUpdate,
-} from '../../../protocols/metadata/index.js';
-import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { Counter, MetricsArena } from '../../../runtime/telemetry/index.js';
-import type { FenceAgent } from './fence-agent.js';
+} from '../../../protocols/metadata/index.ts';
+import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { Counter, MetricsArena } from '../../../runtime/telemetry/index.ts';
+import type { FenceAgent } from './fence-agent.ts';
 import {
   isSilent,
   noPowerState,
@@ -30,8 +30,8 @@ import {
   recentPowerOffs,
   stepPower,
   whyNotPowerOff,
-} from './power-plan.js';
-import { withSpareFor } from './spares.js';
+} from './power-plan.ts';
+import { withSpareFor } from './spares.ts';
 
 export interface PowerPolicy {
   readonly agent: Pick<FenceAgent, 'name' | 'inputFor' | 'call'>;

@@ -8,7 +8,7 @@ import {
   isTakingPart,
   type NodeRecord,
   type Topology,
-} from '../../../protocols/metadata/index.js';
+} from '../../../protocols/metadata/index.ts';
 
 /** Returns `changed`, plus an activated spare for each node that becomes LOST and has replicas. */
 export function withSpareFor(

@@ -4,9 +4,9 @@
  * overlap of these absences. Clocks may differ, so a node counts as running only if its record
  * changes; the time in the changed record then gives the clock skew.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { Standstill } from '../../../runtime/slo/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { Standstill } from '../../../runtime/slo/index.ts';
 
 /** Wall times. The node did not probe from `awayMs` to `backMs`, nor after `lastMs`. */
 export interface ProbeRecord {

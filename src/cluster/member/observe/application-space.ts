@@ -1,13 +1,13 @@
 /** Measures the space that each application takes at this node. */
-import type { Applications } from '../../../network/resilience/index.js';
-import { isThemisError, sublevelBounds } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { familyOf, type MetricFamily } from '../../../runtime/telemetry/index.js';
-import { reservedKeysStart } from '../../../storage/state/index.js';
-import type { ApplicationReport, Health } from '../../../store/contract/index.js';
-import { crowds } from '../../../store/health/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import { Duty, type NodeContext } from '../directory/node-context.js';
+import type { Applications } from '../../../network/resilience/index.ts';
+import { isThemisError, sublevelBounds } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { familyOf, type MetricFamily } from '../../../runtime/telemetry/index.ts';
+import { reservedKeysStart } from '../../../storage/state/index.ts';
+import type { ApplicationReport, Health } from '../../../store/contract/index.ts';
+import { crowds } from '../../../store/health/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import { Duty, type NodeContext } from '../directory/node-context.ts';
 
 export class ApplicationSpace {
   readonly #node: NodeContext;

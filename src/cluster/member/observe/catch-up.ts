@@ -2,7 +2,7 @@
  * Measures a replica's lag in time: entries differ in size by a factor of a million, so their
  * number says little. It compares the replica's commit index with recent ones of its leader.
  */
-import { limits } from '../../../runtime/config/index.js';
+import { limits } from '../../../runtime/config/index.ts';
 
 /** Invariant: `#ahead` holds no sample older than `behindMs` after a call, so it is bounded. */
 export class CatchUp {

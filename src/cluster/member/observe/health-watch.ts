@@ -1,13 +1,13 @@
 /** The cluster's health as one node sees it: it collects all nodes' reports, and judges them. */
 
-import { askReports, type RemoteNode } from '../../../network/session/index.js';
-import { groupOf, type NodeMembership } from '../../../protocols/metadata/index.js';
-import { assert } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.js';
-import type { Health, NodeReport, PlacedShard } from '../../../store/contract/index.js';
-import { judge } from '../../../store/health/index.js';
+import { askReports, type RemoteNode } from '../../../network/session/index.ts';
+import { groupOf, type NodeMembership } from '../../../protocols/metadata/index.ts';
+import { assert } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.ts';
+import type { Health, NodeReport, PlacedShard } from '../../../store/contract/index.ts';
+import { judge } from '../../../store/health/index.ts';
 
 export interface HealthWatchDeps {
   readonly timers: Timers;

@@ -1,10 +1,10 @@
 /** A node's health checks, as a pure function of its state. */
 
-import { isPresent, type NodeRecord } from '../../../protocols/metadata/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Health } from '../../../store/contract/index.js';
-import type { ReplicaSummary } from '../../replica/index.js';
-import type { NodeCheck, NodePhase } from '../node.js';
+import { isPresent, type NodeRecord } from '../../../protocols/metadata/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Health } from '../../../store/contract/index.ts';
+import type { ReplicaSummary } from '../../replica/index.ts';
+import type { NodeCheck, NodePhase } from '../node.ts';
 
 export interface CheckedNode {
   readonly phase: NodePhase;

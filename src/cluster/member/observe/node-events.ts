@@ -1,9 +1,9 @@
 /** Records the changes that a node observes: of leaders, the directory, its peers, its security. */
 
-import type { NodeMembership, NodeRecord, NodeState } from '../../../protocols/metadata/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import { groupName } from '../../../store/health/index.js';
-import { type LossCause, lossTexts, type ReplicaSummary } from '../../replica/index.js';
+import type { NodeMembership, NodeRecord, NodeState } from '../../../protocols/metadata/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import { groupName } from '../../../store/health/index.ts';
+import { type LossCause, lossTexts, type ReplicaSummary } from '../../replica/index.ts';
 
 const stateTexts: Readonly<Record<NodeState, string>> = {
   JOINING: 'is joining',

@@ -1,49 +1,49 @@
 /** A node as operators see it: its status, checks, report, verdict and events. */
 
-import { askEvents, type GatheredEvents } from '../../../network/session/index.js';
+import { askEvents, type GatheredEvents } from '../../../network/session/index.ts';
 import {
   groupOf,
   type NodeMembership,
   replicasWantedIn,
   slotOf,
-} from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { countRepairs, type EventQuery } from '../../../runtime/events/index.js';
-import { packageVersion, whyNoThreads, within } from '../../../runtime/io/index.js';
-import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.js';
-import { familyOf, type MetricFamily, MetricsArena } from '../../../runtime/telemetry/index.js';
-import { type RepairCounts, repairCountsOf } from '../../../storage/blob/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { countRepairs, type EventQuery } from '../../../runtime/events/index.ts';
+import { packageVersion, whyNoThreads, within } from '../../../runtime/io/index.ts';
+import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.ts';
+import { familyOf, type MetricFamily, MetricsArena } from '../../../runtime/telemetry/index.ts';
+import { type RepairCounts, repairCountsOf } from '../../../storage/blob/index.ts';
 import {
   decodeRestore,
   type Health,
   type NodeReport,
   type ReportedFinding,
   restoreKey,
-} from '../../../store/contract/index.js';
+} from '../../../store/contract/index.ts';
 import {
   arenaText,
   defineHealthGauges,
   scrapeOf,
   scrapeText,
   unjudgedNode,
-} from '../../../store/core/index.js';
+} from '../../../store/core/index.ts';
 import {
   asFinding,
   findingSentence,
   notServingYet,
   stuckCommitsText,
-} from '../../../store/health/index.js';
-import type { ReplicaSummary } from '../../replica/index.js';
-import { addressesOf, placedGroups } from '../directory/known-nodes.js';
-import { type NodeContext, notServing } from '../directory/node-context.js';
-import type { NodeSlots } from '../directory/node-slots.js';
-import type { NodeCheck, NodeFailure, NodeStatus } from '../node.js';
-import type { NodeEnvironment, NodeHandlers } from '../node-links.js';
-import type { NodePeers } from '../peers/node-peers.js';
-import { ApplicationSpace } from './application-space.js';
-import { CatchUp } from './catch-up.js';
-import { HealthWatch, reportedDirectory } from './health-watch.js';
+} from '../../../store/health/index.ts';
+import type { ReplicaSummary } from '../../replica/index.ts';
+import { addressesOf, placedGroups } from '../directory/known-nodes.ts';
+import { type NodeContext, notServing } from '../directory/node-context.ts';
+import type { NodeSlots } from '../directory/node-slots.ts';
+import type { NodeCheck, NodeFailure, NodeStatus } from '../node.ts';
+import type { NodeEnvironment, NodeHandlers } from '../node-links.ts';
+import type { NodePeers } from '../peers/node-peers.ts';
+import { ApplicationSpace } from './application-space.ts';
+import { CatchUp } from './catch-up.ts';
+import { HealthWatch, reportedDirectory } from './health-watch.ts';
 import {
   awayNodes,
   hasLeft,
@@ -51,9 +51,9 @@ import {
   readinessOf,
   whyCatchingUp,
   whyNotStoring,
-} from './node-checks.js';
-import { NodeEvents } from './node-events.js';
-import { ReplicaWatch } from './replica-watch.js';
+} from './node-checks.ts';
+import { NodeEvents } from './node-events.ts';
+import { ReplicaWatch } from './replica-watch.ts';
 
 /** Invariant: a node that has caught up once counts as caught up until it stops. */
 export class NodeObserver {

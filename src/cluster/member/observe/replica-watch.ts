@@ -1,7 +1,7 @@
 /** Samples the conditions of a node's replicas that no callback reports. */
-import type { NodeReport } from '../../../store/contract/index.js';
-import { WriteStall } from '../../../store/health/index.js';
-import type { NodeEngine } from '../../replica/index.js';
+import type { NodeReport } from '../../../store/contract/index.ts';
+import { WriteStall } from '../../../store/health/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
 
 type WriteSigns = Pick<
   NodeReport['groups'][number],

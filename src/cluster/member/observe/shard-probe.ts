@@ -5,15 +5,15 @@
  * node skips the rotation in most rounds. The values in shard 1 record downtimes: see Absences.
  */
 
-import { groupOf, type SlotMap, slotOf } from '../../../protocols/metadata/index.js';
-import { assert, must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { RunDeadline } from '../../../runtime/io/index.js';
-import type { ProbedStates, ShardStates } from '../../../runtime/slo/index.js';
-import { probeKeysStart } from '../../../storage/state/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import type { NodeContext } from '../directory/node-context.js';
-import { Absences, type ProbeRecord } from './absences.js';
+import { groupOf, type SlotMap, slotOf } from '../../../protocols/metadata/index.ts';
+import { assert, must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { RunDeadline } from '../../../runtime/io/index.ts';
+import type { ProbedStates, ShardStates } from '../../../runtime/slo/index.ts';
+import { probeKeysStart } from '../../../storage/state/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import type { NodeContext } from '../directory/node-context.ts';
+import { Absences, type ProbeRecord } from './absences.ts';
 
 /** Invariant: a shard has at most one probe in flight. */
 export class ShardProbe {

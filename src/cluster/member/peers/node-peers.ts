@@ -3,21 +3,21 @@
  * either direction, a third node relays calls and fragments, as it does for clients.
  */
 
-import type { CallPolicy } from '../../../network/resilience/index.js';
-import type { CertificateIdentity } from '../../../network/security/index.js';
+import type { CallPolicy } from '../../../network/resilience/index.ts';
+import type { CertificateIdentity } from '../../../network/security/index.ts';
 import {
   NodeTable,
   RemoteFragments,
   type RemoteNode,
   type RemoteShard,
-} from '../../../network/session/index.js';
-import { clusterLevel, isPresent, type NodeRecord } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { FramePort } from '../../../runtime/io/index.js';
-import type { ArchiveProgress } from '../../../store/contract/index.js';
-import { otherNodes, sharesShard } from '../directory/known-nodes.js';
-import type { NodeContext } from '../directory/node-context.js';
-import { keptAliveByServer } from '../node-links.js';
+} from '../../../network/session/index.ts';
+import { clusterLevel, isPresent, type NodeRecord } from '../../../protocols/metadata/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { FramePort } from '../../../runtime/io/index.ts';
+import type { ArchiveProgress } from '../../../store/contract/index.ts';
+import { otherNodes, sharesShard } from '../directory/known-nodes.ts';
+import type { NodeContext } from '../directory/node-context.ts';
+import { keptAliveByServer } from '../node-links.ts';
 
 type PeersContext = Pick<NodeContext, 'environment' | 'record' | 'gossip' | 'engine'>;
 

@@ -3,25 +3,25 @@
  * It calls local replicas directly, and those of other nodes over sessions.
  */
 
-import type { CallPolicy } from '../../../network/resilience/index.js';
+import type { CallPolicy } from '../../../network/resilience/index.ts';
 import {
   clusterLevel,
   featureLevel,
   groupOf,
   type NodeRecord,
   slotOf,
-} from '../../../protocols/metadata/index.js';
-import { ByteQueue, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { KindNumber } from '../../../runtime/slo/index.js';
-import { lengthOf } from '../../../storage/blob/index.js';
-import type { BlobReference } from '../../../storage/state/index.js';
-import type { ShardService } from '../../../store/contract/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import { RoutedStore, VersionProofs } from '../../router/index.js';
-import type { NodeContext } from '../directory/node-context.js';
-import { keptAliveByServer } from '../node-links.js';
-import type { NodePeers } from './node-peers.js';
+} from '../../../protocols/metadata/index.ts';
+import { ByteQueue, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { KindNumber } from '../../../runtime/slo/index.ts';
+import { lengthOf } from '../../../storage/blob/index.ts';
+import type { BlobReference } from '../../../storage/state/index.ts';
+import type { ShardService } from '../../../store/contract/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import { RoutedStore, VersionProofs } from '../../router/index.ts';
+import type { NodeContext } from '../directory/node-context.ts';
+import { keptAliveByServer } from '../node-links.ts';
+import type { NodePeers } from './node-peers.ts';
 
 export interface NodeStoreDeps {
   readonly node: Pick<NodeContext, 'environment' | 'record' | 'gossip'>;

@@ -1,11 +1,11 @@
 /** A node's answer to a client that connects, which spares the client every further call. */
 
-import type { Welcome } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
-import { unfinishedRestore } from '../../../store/contract/index.js';
-import type { NodeContext } from '../directory/node-context.js';
+import type { Welcome } from '../../../protocols/metadata/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { within } from '../../../runtime/io/index.ts';
+import { unfinishedRestore } from '../../../store/contract/index.ts';
+import type { NodeContext } from '../directory/node-context.ts';
 
 /** Null unless all is well. The client then asks the shards, and gets the precise error. */
 export async function welcomeAt(node: NodeContext): Promise<Welcome | null> {

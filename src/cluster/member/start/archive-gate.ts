@@ -7,12 +7,12 @@
  * leaves a restore record, for which clients of every release refuse `connect` unless they restore.
  */
 
-import { messageOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause } from '../../../runtime/io/index.js';
-import { fillStore, RestoreClaim, readsBlank, recordRestore } from '../../../store/backup/index.js';
-import { decodeRestore, restoreKey, restoreText } from '../../../store/contract/index.js';
-import { type NodeContext, notServing } from '../directory/node-context.js';
+import { messageOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause } from '../../../runtime/io/index.ts';
+import { fillStore, RestoreClaim, readsBlank, recordRestore } from '../../../store/backup/index.ts';
+import { decodeRestore, restoreKey, restoreText } from '../../../store/contract/index.ts';
+import { type NodeContext, notServing } from '../directory/node-context.ts';
 
 export class ArchiveGate {
   readonly #node: NodeContext;

@@ -5,12 +5,12 @@ import {
   featureLevel,
   type Introduction,
   type NodeMembership,
-} from '../../../protocols/metadata/index.js';
-import { hostPortOf, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause } from '../../../runtime/io/index.js';
-import { isDamage, type NodeEngine, type NodeFolder, stoppedError } from '../../replica/index.js';
-import { foundedTopology, randomId } from '../directory/founding.js';
+} from '../../../protocols/metadata/index.ts';
+import { hostPortOf, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause } from '../../../runtime/io/index.ts';
+import { isDamage, type NodeEngine, type NodeFolder, stoppedError } from '../../replica/index.ts';
+import { foundedTopology, randomId } from '../directory/founding.ts';
 import {
   type HandshakeStep,
   isAnnounced,
@@ -18,11 +18,11 @@ import {
   newestStarts,
   nextStep,
   withLastBoot,
-} from '../directory/handshake.js';
-import type { KnownJournals } from '../directory/known-journals.js';
-import { foundingPlanOf, hasNoPeers } from '../directory/known-nodes.js';
-import type { NodeContext } from '../directory/node-context.js';
-import { recoveryAdvice, whyEndLost } from './leaderless.js';
+} from '../directory/handshake.ts';
+import type { KnownJournals } from '../directory/known-journals.ts';
+import { foundingPlanOf, hasNoPeers } from '../directory/known-nodes.ts';
+import type { NodeContext } from '../directory/node-context.ts';
+import { recoveryAdvice, whyEndLost } from './leaderless.ts';
 
 export interface PlaceDeps {
   readonly folder: NodeFolder;

@@ -1,12 +1,12 @@
 /** Explains to the operator why a starting node finds no leaders, and what to do. */
 
-import { isPresent } from '../../../protocols/metadata/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { missingText } from '../../../storage/wal/index.js';
-import { damageText } from '../../../store/core/index.js';
-import type { NodeEngine } from '../../replica/index.js';
-import { otherNodes } from '../directory/known-nodes.js';
-import type { NodeContext } from '../directory/node-context.js';
+import { isPresent } from '../../../protocols/metadata/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { missingText } from '../../../storage/wal/index.ts';
+import { damageText } from '../../../store/core/index.ts';
+import type { NodeEngine } from '../../replica/index.ts';
+import { otherNodes } from '../directory/known-nodes.ts';
+import type { NodeContext } from '../directory/node-context.ts';
 
 export const recoveryAdvice =
   'if most nodes have lost data for good, stop all and run themis cluster recover';

@@ -14,10 +14,10 @@
  * group's leader or members (`#onGroup`).
  */
 
-import { CallPolicy } from '../../../network/resilience/index.js';
-import { ConfinedOwners, ServedNode } from '../../../network/session/index.js';
-import type { Introduction, NodeMembership } from '../../../protocols/metadata/index.js';
-import { clusterLevel, featureLevel } from '../../../protocols/metadata/index.js';
+import { CallPolicy } from '../../../network/resilience/index.ts';
+import { ConfinedOwners, ServedNode } from '../../../network/session/index.ts';
+import type { Introduction, NodeMembership } from '../../../protocols/metadata/index.ts';
+import { clusterLevel, featureLevel } from '../../../protocols/metadata/index.ts';
 import {
   assert,
   Deferred,
@@ -26,20 +26,20 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventFile } from '../../../runtime/events/index.js';
-import { type Network, pause } from '../../../runtime/io/index.js';
-import { type SloOptions, type SloReport, sloOf } from '../../../runtime/slo/index.js';
-import { MetricsArena } from '../../../runtime/telemetry/index.js';
-import type { Health } from '../../../store/contract/index.js';
-import { arenaText } from '../../../store/core/index.js';
-import { NodeEngine, type NodeEngineDeps, type NodeFolder } from '../../replica/index.js';
-import { ReplicaComparisons } from '../compare/replica-comparisons.js';
-import { DirectoryLeader } from '../directory/directory-leader.js';
-import { Gossip } from '../directory/gossip.js';
-import { isReplaced, merged, replaced } from '../directory/handshake.js';
-import { KnownJournals } from '../directory/known-journals.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventFile } from '../../../runtime/events/index.ts';
+import { type Network, pause } from '../../../runtime/io/index.ts';
+import { type SloOptions, type SloReport, sloOf } from '../../../runtime/slo/index.ts';
+import { MetricsArena } from '../../../runtime/telemetry/index.ts';
+import type { Health } from '../../../store/contract/index.ts';
+import { arenaText } from '../../../store/core/index.ts';
+import { NodeEngine, type NodeEngineDeps, type NodeFolder } from '../../replica/index.ts';
+import { ReplicaComparisons } from '../compare/replica-comparisons.ts';
+import { DirectoryLeader } from '../directory/directory-leader.ts';
+import { Gossip } from '../directory/gossip.ts';
+import { isReplaced, merged, replaced } from '../directory/handshake.ts';
+import { KnownJournals } from '../directory/known-journals.ts';
 import {
   addressesOf,
   addressOf,
@@ -47,13 +47,13 @@ import {
   hasNoPeers,
   placedGroups,
   wantedMembers,
-} from '../directory/known-nodes.js';
-import { LeaderTransfers } from '../directory/leader-transfers.js';
-import { MembershipRecord } from '../directory/membership-record.js';
-import { type NodeContext, notServing } from '../directory/node-context.js';
-import { Failover } from '../directory/node-failover.js';
-import { NodeSlots } from '../directory/node-slots.js';
-import { NodeErasure } from '../erasure/node-erasure.js';
+} from '../directory/known-nodes.ts';
+import { LeaderTransfers } from '../directory/leader-transfers.ts';
+import { MembershipRecord } from '../directory/membership-record.ts';
+import { type NodeContext, notServing } from '../directory/node-context.ts';
+import { Failover } from '../directory/node-failover.ts';
+import { NodeSlots } from '../directory/node-slots.ts';
+import { NodeErasure } from '../erasure/node-erasure.ts';
 import type {
   NodeCheck,
   NodeFailure,
@@ -61,17 +61,17 @@ import type {
   NodePhase,
   NodeStatus,
   RunningNode,
-} from '../node.js';
-import type { NodeEnvironment, NodeHandlers } from '../node-links.js';
-import { NodeObserver } from '../observe/node-observer.js';
-import { ShardProbe } from '../observe/shard-probe.js';
-import { NodePeers } from '../peers/node-peers.js';
-import { NodeStore } from '../peers/node-store.js';
-import { welcomeAt } from '../peers/welcome.js';
-import { ArchiveGate } from './archive-gate.js';
-import { PlaceFinder } from './find-place.js';
-import { whyLeaderless } from './leaderless.js';
-import { NodeRounds } from './node-rounds.js';
+} from '../node.ts';
+import type { NodeEnvironment, NodeHandlers } from '../node-links.ts';
+import { NodeObserver } from '../observe/node-observer.ts';
+import { ShardProbe } from '../observe/shard-probe.ts';
+import { NodePeers } from '../peers/node-peers.ts';
+import { NodeStore } from '../peers/node-store.ts';
+import { welcomeAt } from '../peers/welcome.ts';
+import { ArchiveGate } from './archive-gate.ts';
+import { PlaceFinder } from './find-place.ts';
+import { whyLeaderless } from './leaderless.ts';
+import { NodeRounds } from './node-rounds.ts';
 
 export interface NodeProcessDeps {
   readonly options: NodeOptions;

@@ -2,11 +2,11 @@
  * The periodic work of a node: gossip, and the duties that use its results. A healthy cluster
  * without load needs little of it, so an idle (*calm*) node skips rounds. Any change ends the calm.
  */
-import { assert } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventLog } from '../../../runtime/events/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { NodeObserver } from '../observe/node-observer.js';
+import { assert } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventLog } from '../../../runtime/events/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import type { NodeObserver } from '../observe/node-observer.ts';
 
 export interface NodeRoundsDeps {
   readonly timers: Timers;

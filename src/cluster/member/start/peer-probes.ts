@@ -5,9 +5,9 @@ import {
   type Introduction,
   type MetadataCalls,
   type NodeMembership,
-} from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { addressOf, otherNodes } from '../directory/known-nodes.js';
+} from '../../../protocols/metadata/index.ts';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { addressOf, otherNodes } from '../directory/known-nodes.ts';
 
 /**
  * Throws THEMIS_PORT_UNAVAILABLE if the advertised address leads to another node. The directory

@@ -8,22 +8,22 @@
  *   gossip     spreads the newest starts and the directory, which the metadata leader updates
  */
 
-import { unnamedZone } from '../../../protocols/metadata/index.js';
+import { unnamedZone } from '../../../protocols/metadata/index.ts';
 import {
   hostPortOf,
   invalid,
   isLoopback,
   isWildcard,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { EventFile } from '../../../runtime/events/index.js';
-import { absolute } from '../../../store/core/index.js';
-import { NodeFolder, refuseDiverged } from '../../replica/index.js';
-import type { NodeOptions } from '../node.js';
-import type { NodeEnvironment } from '../node-links.js';
-import { refuseRecovering } from '../stopped/apply.js';
-import { NodeProcess } from './node-process.js';
-import { refuseTakenAddress } from './peer-probes.js';
+} from '../../../runtime/base/index.ts';
+import { EventFile } from '../../../runtime/events/index.ts';
+import { absolute } from '../../../store/core/index.ts';
+import { NodeFolder, refuseDiverged } from '../../replica/index.ts';
+import type { NodeOptions } from '../node.ts';
+import type { NodeEnvironment } from '../node-links.ts';
+import { refuseRecovering } from '../stopped/apply.ts';
+import { NodeProcess } from './node-process.ts';
+import { refuseTakenAddress } from './peer-probes.ts';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
 export async function startNodeOn(

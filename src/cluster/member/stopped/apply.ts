@@ -13,9 +13,9 @@
  * `recovering`, and refuses to start until the command is run again.
  */
 
-import type { NodeMembership, NodeStart } from '../../../protocols/metadata/index.js';
-import { assert, must, ThemisError, Undo } from '../../../runtime/base/index.js';
-import { type FileSystem, MemoryNetwork, setImmediate } from '../../../runtime/io/index.js';
+import type { NodeMembership, NodeStart } from '../../../protocols/metadata/index.ts';
+import { assert, must, ThemisError, Undo } from '../../../runtime/base/index.ts';
+import { type FileSystem, MemoryNetwork, setImmediate } from '../../../runtime/io/index.ts';
 import {
   divergedName,
   type GroupLogs,
@@ -24,10 +24,10 @@ import {
   NodeFolder,
   type NodeMachine,
   type OpenedLogs,
-} from '../../replica/index.js';
-import { fenceBoot, newestStarts } from '../directory/handshake.js';
-import type { ForcedLog } from './plan.js';
-import { isRecovering, type StoppedFolder } from './survey.js';
+} from '../../replica/index.ts';
+import { fenceBoot, newestStarts } from '../directory/handshake.ts';
+import type { ForcedLog } from './plan.ts';
+import { isRecovering, type StoppedFolder } from './survey.ts';
 
 /** Throws THEMIS_FOLDER_INVALID for a folder whose recovery was interrupted. */
 export function refuseRecovering(fileSystem: FileSystem, directory: string): void {

@@ -25,13 +25,13 @@ import {
   foundingTopology,
   type NodeMembership,
   type NodeStart,
-} from '../../../protocols/metadata/index.js';
-import { bufferOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { BlockFormat } from '../../../runtime/kernel/index.js';
-import type { FolderFiles } from '../../../storage/tables/index.js';
-import { clusterName } from '../../../store/core/index.js';
-import { readBlock, writeBlock } from '../../replica/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { bufferOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { BlockFormat } from '../../../runtime/kernel/index.ts';
+import type { FolderFiles } from '../../../storage/tables/index.ts';
+import { clusterName } from '../../../store/core/index.ts';
+import { readBlock, writeBlock } from '../../replica/index.ts';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 3 };
 const states = { creating: 1, created: 2 } as const;

@@ -1,8 +1,8 @@
 /** The nodes that a survey finds missing, and the errors of a refused start or recovery. */
 
-import { ThemisError } from '../../../runtime/base/index.js';
-import { damageText } from '../../../store/core/index.js';
-import type { ClusterNode, ForkedLogs, GroupLogs } from '../../replica/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { damageText } from '../../../store/core/index.ts';
+import type { ClusterNode, ForkedLogs, GroupLogs } from '../../replica/index.ts';
 
 /** A node that does not participate with its previous data. */
 export interface MissingNode {

@@ -5,7 +5,7 @@
  *
  * Pure; test/cluster/member/stopped/plan.test.ts tries every combination of facts.
  */
-import { must } from '../../../runtime/base/index.js';
+import { must } from '../../../runtime/base/index.ts';
 
 export interface GroupFacts {
   readonly canElect: boolean;

@@ -8,24 +8,24 @@ import {
   type NodeRecord,
   storeIdOf,
   type Topology,
-} from '../../../protocols/metadata/index.js';
-import { invalid, isThemisError, ThemisError, Undo } from '../../../runtime/base/index.js';
-import { systemFailure } from '../../../runtime/io/index.js';
-import { floorAbove, versionFloorKey } from '../../../storage/state/index.js';
-import { countEntries, sourceOfStore } from '../../../store/backup/index.js';
-import type { NodeMachine } from '../../replica/index.js';
-import type { RoutedStore } from '../../router/index.js';
-import { randomId } from '../directory/founding.js';
-import { unlinkDurably } from './apply.js';
-import { copyNodeFolder, readingDevices, ScratchFolders } from './scratch.js';
+} from '../../../protocols/metadata/index.ts';
+import { invalid, isThemisError, ThemisError, Undo } from '../../../runtime/base/index.ts';
+import { systemFailure } from '../../../runtime/io/index.ts';
+import { floorAbove, versionFloorKey } from '../../../storage/state/index.ts';
+import { countEntries, sourceOfStore } from '../../../store/backup/index.ts';
+import type { NodeMachine } from '../../replica/index.ts';
+import type { RoutedStore } from '../../router/index.ts';
+import { randomId } from '../directory/founding.ts';
+import { unlinkDurably } from './apply.ts';
+import { copyNodeFolder, readingDevices, ScratchFolders } from './scratch.ts';
 import {
   absentNodes,
   newestOf,
   recoveringName,
   type StoppedFolder,
   surveyFolders,
-} from './survey.js';
-import { type AbsentShards, Survivors, type SurvivorsPlan } from './survivors.js';
+} from './survey.ts';
+import { type AbsentShards, Survivors, type SurvivorsPlan } from './survivors.ts';
 
 export interface ShardRecovery {
   /** 0 is the metadata shard. */

@@ -4,8 +4,8 @@
  * as new incarnations.
  */
 
-import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { messageOf, must, Undo } from '../../../runtime/base/index.js';
+import type { NodeMembership } from '../../../protocols/metadata/index.ts';
+import { messageOf, must, Undo } from '../../../runtime/base/index.ts';
 import {
   compareLogs,
   findFork,
@@ -16,13 +16,13 @@ import {
   type NodeMachine,
   portsOf,
   readLogEnds,
-} from '../../replica/index.js';
-import { fenceBoot } from '../directory/handshake.js';
-import { StoppedNodes } from './apply.js';
-import { type ClusterManifest, nodeFolder, type RecoveryMarks } from './cluster-folder.js';
-import { forkedLogs, type MissingNode, majorityLost, unknownLogEnd } from './findings.js';
-import { absenceOf, type ForcedLog, planFor } from './plan.js';
-import type { ReplicasSurvey } from './survey.js';
+} from '../../replica/index.ts';
+import { fenceBoot } from '../directory/handshake.ts';
+import { StoppedNodes } from './apply.ts';
+import { type ClusterManifest, nodeFolder, type RecoveryMarks } from './cluster-folder.ts';
+import { forkedLogs, type MissingNode, majorityLost, unknownLogEnd } from './findings.ts';
+import { absenceOf, type ForcedLog, planFor } from './plan.ts';
+import type { ReplicasSurvey } from './survey.ts';
 
 export interface ReplicasRecovery {
   readonly machine: NodeMachine;

@@ -4,14 +4,14 @@
  * volumes of devices, which are opened read-only.
  */
 
-import { isThemisError, ThemisError, type Undo } from '../../../runtime/base/index.js';
-import { makeScratchFolder, removeScratchFolder, shadowFolder } from '../../../runtime/io/index.js';
+import { isThemisError, ThemisError, type Undo } from '../../../runtime/base/index.ts';
+import { makeScratchFolder, removeScratchFolder, shadowFolder } from '../../../runtime/io/index.ts';
 import {
   acquireReadLock,
   type Backend,
   type ClusterBackends,
   readingOnly,
-} from '../../../store/core/index.js';
+} from '../../../store/core/index.ts';
 
 /** Invariant: an original stays locked for reading until its copy is removed. */
 export class ScratchFolders {

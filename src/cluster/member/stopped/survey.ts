@@ -10,18 +10,18 @@ import {
   type NodeMembership,
   type NodeRecord,
   storeIdOf,
-} from '../../../protocols/metadata/index.js';
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { deadLink } from '../../../runtime/io/index.js';
-import type { FolderFiles } from '../../../storage/tables/index.js';
-import { superblockPath } from '../../../storage/wal/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { deadLink } from '../../../runtime/io/index.ts';
+import type { FolderFiles } from '../../../storage/tables/index.ts';
+import { superblockPath } from '../../../storage/wal/index.ts';
 import {
   checkFolderAt,
   clusterName,
   identityName,
   nodeFileName,
-} from '../../../store/core/index.js';
+} from '../../../store/core/index.ts';
 import {
   checkRemains,
   isAway,
@@ -29,8 +29,8 @@ import {
   type NodeMachine,
   portsOf,
   readNodeFile,
-} from '../../replica/index.js';
-import { fenceBoot, newestStarts, staleness, withLastBoot } from '../directory/handshake.js';
+} from '../../replica/index.ts';
+import { fenceBoot, newestStarts, staleness, withLastBoot } from '../directory/handshake.ts';
 import {
   type ClusterManifest,
   foundingMembership,
@@ -38,8 +38,8 @@ import {
   nodeFolder,
   nodeName,
   readCluster,
-} from './cluster-folder.js';
-import type { MissingNode } from './findings.js';
+} from './cluster-folder.ts';
+import type { MissingNode } from './findings.ts';
 
 export interface FoundCluster {
   readonly manifest: ClusterManifest;

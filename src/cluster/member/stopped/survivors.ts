@@ -5,25 +5,25 @@ import {
   groupOf,
   isPresent,
   type Topology,
-} from '../../../protocols/metadata/index.js';
-import { assert, must, ThemisError, type Undo } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { keepProcessAlive, nodeTimers } from '../../../runtime/io/index.js';
-import type { ShardService } from '../../../store/contract/index.js';
-import { groupName } from '../../../store/health/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { assert, must, ThemisError, type Undo } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { keepProcessAlive, nodeTimers } from '../../../runtime/io/index.ts';
+import type { ShardService } from '../../../store/contract/index.ts';
+import { groupName } from '../../../store/health/index.ts';
 import {
   compareReplicas,
   findFork,
   type GroupLogs,
   hasReplica,
   type NodeMachine,
-} from '../../replica/index.js';
-import { RoutedStore, ShardLeader } from '../../router/index.js';
-import { SlotMover } from '../directory/slot-mover.js';
-import { StoppedNodes } from './apply.js';
-import { forkedLogs } from './findings.js';
-import { type ForcedLog, planFor } from './plan.js';
-import { absentNodes, isRecovering, newestOf, type StoppedFolder } from './survey.js';
+} from '../../replica/index.ts';
+import { RoutedStore, ShardLeader } from '../../router/index.ts';
+import { SlotMover } from '../directory/slot-mover.ts';
+import { StoppedNodes } from './apply.ts';
+import { forkedLogs } from './findings.ts';
+import { type ForcedLog, planFor } from './plan.ts';
+import { absentNodes, isRecovering, newestOf, type StoppedFolder } from './survey.ts';
 
 type KnownShards = Pick<Topology, 'shards' | 'slots'>;
 

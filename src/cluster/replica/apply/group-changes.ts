@@ -7,32 +7,32 @@
  * keeps that reader's entries within its budget of memory, and reads older entries from disk once.
  */
 
-import type { GroupReplica } from '../../../protocols/consensus/index.js';
-import { recordKeys } from '../../../protocols/transaction/index.js';
+import type { GroupReplica } from '../../../protocols/consensus/index.ts';
+import { recordKeys } from '../../../protocols/transaction/index.ts';
 import {
   isThemisError,
   type KeyRange,
   MiB,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
 import {
   isShortCommand,
   recordIn,
   referencesIn,
   wholeCommandBytes,
   writeWholeCommand,
-} from '../../../storage/state/index.js';
-import { addEntries, type JournalQuery } from '../../../store/core/index.js';
+} from '../../../storage/state/index.ts';
+import { addEntries, type JournalQuery } from '../../../store/core/index.ts';
 import {
   type ChangePage,
   ChangePageBuilder,
   changesGone,
   commandsIn,
   isChangeOf,
-} from '../../../store/watch/index.js';
+} from '../../../store/watch/index.ts';
 
 export type ReadJournalChanges = (
   query: Omit<JournalQuery, 'log' | 'stream'>,

@@ -7,19 +7,19 @@
  *   memtables       the largest is written to a table
  */
 
-import type { PaxosGroup } from '../../../protocols/consensus/index.js';
-import { ByteQueue } from '../../../runtime/base/index.js';
-import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
+import type { PaxosGroup } from '../../../protocols/consensus/index.ts';
+import { ByteQueue } from '../../../runtime/base/index.ts';
+import { limits, type MemoryPlan } from '../../../runtime/config/index.ts';
 import {
   CacheBudget,
   type CacheUse,
   MemoryShares,
   type Share,
   type SharedBuffer,
-} from '../../../storage/state/index.js';
-import type { NodeDriver } from '../driver/node-driver.js';
-import type { GroupChanges } from './group-changes.js';
-import type { ReplicaState } from './replica-state.js';
+} from '../../../storage/state/index.ts';
+import type { NodeDriver } from '../driver/node-driver.ts';
+import type { GroupChanges } from './group-changes.ts';
+import type { ReplicaState } from './replica-state.ts';
 
 /**
  * The log entries that a group keeps in memory. Entries that its state has not applied are never

@@ -9,9 +9,9 @@
  * Invariant: the rings of all replicas have the same whole command at each index. So the state, its
  * snapshots and live watches never meet a reference. Only group-changes.ts also reads entries.
  */
-import { isRecordName, nameOf } from '../../../protocols/transaction/index.js';
-import { compareBytes } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { isRecordName, nameOf } from '../../../protocols/transaction/index.ts';
+import { compareBytes } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   commandHeaderBytes,
   nextOperation,
@@ -23,7 +23,7 @@ import {
   recordIn,
   referencesIn,
   shortCommand,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 
 export interface ShorteningRules {
   /** The option `compression`. */

@@ -1,6 +1,6 @@
 /** A replica's part in a comparison (comparison-pass.ts): it hashes a range at a mark of the log. */
-import { type EntryBlock, markIn, rangeMark, splitAt } from '../../../protocols/consensus/index.js';
-import type { BackgroundPass } from '../../../runtime/background/index.js';
+import { type EntryBlock, markIn, rangeMark, splitAt } from '../../../protocols/consensus/index.ts';
+import type { BackgroundPass } from '../../../runtime/background/index.ts';
 import {
   assert,
   Deferred,
@@ -8,12 +8,12 @@ import {
   messageOf,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { DigestQuery, RangeDigest } from '../../../storage/state/index.js';
-import { type Checkpoint, type StateClient, stateDirectory } from '../../../store/core/index.js';
-import type { ReplicaSnapshotsDeps } from './replica-snapshots.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import type { DigestQuery, RangeDigest } from '../../../storage/state/index.ts';
+import { type Checkpoint, type StateClient, stateDirectory } from '../../../store/core/index.ts';
+import type { ReplicaSnapshotsDeps } from './replica-snapshots.ts';
 
 /** Longest pause at a mark, in milliseconds: writers need room in the ring. */
 const pauseMsMax = 500;

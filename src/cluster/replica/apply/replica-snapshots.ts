@@ -3,7 +3,7 @@
  * on its own schedule.
  */
 
-import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, type ThemisError } from '../../../runtime/base/index.ts';
 import {
   type Backend,
   Checkpoint,
@@ -14,11 +14,11 @@ import {
   type SnapshotSurvey,
   type StateClient,
   stateDirectory,
-} from '../../../store/core/index.js';
-import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { NodeDriver } from '../driver/node-driver.js';
-import type { NodeMemory, SnapshotTaker } from './node-memory.js';
-import type { ShardLog } from './shard-log.js';
+} from '../../../store/core/index.ts';
+import type { LaggingMembers } from '../driver/lagging-members.ts';
+import type { NodeDriver } from '../driver/node-driver.ts';
+import type { NodeMemory, SnapshotTaker } from './node-memory.ts';
+import type { ShardLog } from './shard-log.ts';
 
 export interface ReplicaSnapshotsDeps {
   readonly backend: Backend;

@@ -3,8 +3,8 @@
  * applies the shard's ring; the main loop reads through a handle of its own.
  */
 
-import { isThemisError } from '../../../runtime/base/index.js';
-import { makeSyncedFolder } from '../../../runtime/io/index.js';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { makeSyncedFolder } from '../../../runtime/io/index.ts';
 import {
   asDamaged,
   guardedStore,
@@ -14,8 +14,8 @@ import {
   readDoubts,
   StateControl,
   type StateDoubts,
-} from '../../../storage/state/index.js';
-import { hasLinkedAside } from '../../../storage/tables/index.js';
+} from '../../../storage/state/index.ts';
+import { hasLinkedAside } from '../../../storage/tables/index.ts';
 import {
   type Backend,
   type ComputeTarget,
@@ -25,7 +25,7 @@ import {
   type StateListener,
   StateOpener,
   stateDirectory,
-} from '../../../store/core/index.js';
+} from '../../../store/core/index.ts';
 
 export interface PreparedReplica {
   readonly setting: ComputeTarget;

@@ -22,15 +22,15 @@ import {
   type PaxosGroup,
   type ReplicatedLog,
   type WriteNumber,
-} from '../../../protocols/consensus/index.js';
-import { assert, copyShared } from '../../../runtime/base/index.js';
+} from '../../../protocols/consensus/index.ts';
+import { assert, copyShared } from '../../../runtime/base/index.ts';
 import {
   commandHeaderBytes,
   isShortCommand,
   wholeCommandBytes,
   writeCommandHeader,
   writeWholeCommand,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import {
   RingReader,
   RingWriter,
@@ -38,10 +38,10 @@ import {
   recordHeaderBytes,
   recordKinds,
   writeRecordHeader,
-} from '../../../storage/wal/index.js';
-import { notLeader } from '../../../store/contract/index.js';
-import type { NodeDriver } from '../driver/node-driver.js';
-import type { PreparedWrites } from './prepared-writes.js';
+} from '../../../storage/wal/index.ts';
+import { notLeader } from '../../../store/contract/index.ts';
+import type { NodeDriver } from '../driver/node-driver.ts';
+import type { PreparedWrites } from './prepared-writes.ts';
 
 export interface ShardLogOptions {
   /** A power of two, at least three times the longest command. */

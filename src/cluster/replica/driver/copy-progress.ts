@@ -1,7 +1,7 @@
 /** How far a copy (in bytes) or a catch-up (in entries) has come, and when it will end. */
-import { TimeLeft } from '../../../runtime/base/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { CopyReport } from '../../../store/contract/index.js';
+import { TimeLeft } from '../../../runtime/base/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { CopyReport } from '../../../store/contract/index.ts';
 
 export class CopyProgress {
   readonly unit: CopyReport['unit'];

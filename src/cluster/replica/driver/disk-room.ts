@@ -8,10 +8,10 @@
  * So a group without room behaves as a plain store does, which is a group of one voter.
  */
 
-import type { Membership } from '../../../protocols/consensus/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { spaceLevels } from '../../../storage/wal/index.js';
-import type { DiskWatch } from '../../../store/core/index.js';
+import type { Membership } from '../../../protocols/consensus/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { spaceLevels } from '../../../storage/wal/index.ts';
+import type { DiskWatch } from '../../../store/core/index.ts';
 
 /** The storage of the other nodes, as gossip reports it. */
 export interface PeerDisks {

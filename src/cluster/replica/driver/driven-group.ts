@@ -12,9 +12,9 @@ import {
   type RecoveredGroup,
   type SnapshotPart,
   type SnapshotProgress,
-} from '../../../protocols/consensus/index.js';
-import { assert, Deferred, ThemisError } from '../../../runtime/base/index.js';
-import { notLeader } from '../../../store/contract/index.js';
+} from '../../../protocols/consensus/index.ts';
+import { assert, Deferred, ThemisError } from '../../../runtime/base/index.ts';
+import { notLeader } from '../../../store/contract/index.ts';
 
 /**
  * The events that a node's driver delivers to the consumer of a replica, usually a state machine.

@@ -4,8 +4,8 @@
  * Failure, HotOS '17). Pure: the driver passes in events and the time.
  */
 
-import { AdaptiveTimeout } from '../../../protocols/consensus/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { AdaptiveTimeout } from '../../../protocols/consensus/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 export interface FitnessBounds {
   /** The oldest record that is not durable may be this old, in milliseconds. */

@@ -11,11 +11,11 @@ import {
   type JournalRecord,
   recordBytes,
   writeRecord,
-} from '../../../protocols/consensus/index.js';
-import { assert, isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { type Log, superblockVersions } from '../../../storage/wal/index.js';
+} from '../../../protocols/consensus/index.ts';
+import { assert, isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { type Log, superblockVersions } from '../../../storage/wal/index.ts';
 
 export interface JournalQueueOptions {
   readonly log: Log;

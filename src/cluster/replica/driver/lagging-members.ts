@@ -6,15 +6,15 @@
  * during one copy of the state, they write faster than the link carries, and no history would help.
  */
 
-import { EntryBlock, type EntryName, type PaxosGroup } from '../../../protocols/consensus/index.js';
-import { isThemisError, messageOf, probe } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause, type TimerHandle } from '../../../runtime/io/index.js';
-import type { CopyReport } from '../../../store/contract/index.js';
-import type { Backend, EntriesQuery, StoredEntries } from '../../../store/core/index.js';
-import { groupName } from '../../../store/health/index.js';
-import { CopyProgress } from './copy-progress.js';
-import type { NodeDriver } from './node-driver.js';
+import { EntryBlock, type EntryName, type PaxosGroup } from '../../../protocols/consensus/index.ts';
+import { isThemisError, messageOf, probe } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause, type TimerHandle } from '../../../runtime/io/index.ts';
+import type { CopyReport } from '../../../store/contract/index.ts';
+import type { Backend, EntriesQuery, StoredEntries } from '../../../store/core/index.ts';
+import { groupName } from '../../../store/health/index.ts';
+import { CopyProgress } from './copy-progress.ts';
+import type { NodeDriver } from './node-driver.ts';
 
 /** `leftBytes`: the node's log after these entries. */
 type ReadEntries = StoredEntries & { readonly leftBytes: number };

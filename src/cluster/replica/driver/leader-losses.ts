@@ -1,7 +1,7 @@
 /** Why the groups of a node lost their leaders, for events, a finding and a metric. Pure. */
-import type { GroupRole, LeaderLoss } from '../../../protocols/consensus/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { NodeTrouble } from './fitness.js';
+import type { GroupRole, LeaderLoss } from '../../../protocols/consensus/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { NodeTrouble } from './fitness.ts';
 
 /** The causes for which a leader is deposed without a plan. Only that node can tell them apart. */
 export const unplannedCauses = ['stall', 'disk', 'network'] as const;

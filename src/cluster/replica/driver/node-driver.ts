@@ -32,25 +32,25 @@ import {
   PaxosNode,
   quorumOf,
   type RecoveredGroup,
-} from '../../../protocols/consensus/index.js';
-import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../protocols/consensus/index.ts';
+import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   queueMicrotask,
   type Runtime,
   type TimerHandle,
   type Transport,
-} from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { type Log, spaceLevels } from '../../../storage/wal/index.js';
-import { firstRecord } from '../../../store/core/index.js';
-import type { DiskRoom } from './disk-room.js';
-import { DrivenGroup, diverged, type GroupListener, stopped } from './driven-group.js';
-import { Fitness, type FitnessBounds, fitnessBounds } from './fitness.js';
-import { JournalQueue, type JournalQueueOptions } from './journal-queue.js';
-import { LeaderLosses } from './leader-losses.js';
-import { type SegmentLimits, watchPinnedSegments } from './pinned-segments.js';
-import { ProposalRounds } from './proposal-rounds.js';
+} from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { type Log, spaceLevels } from '../../../storage/wal/index.ts';
+import { firstRecord } from '../../../store/core/index.ts';
+import type { DiskRoom } from './disk-room.ts';
+import { DrivenGroup, diverged, type GroupListener, stopped } from './driven-group.ts';
+import { Fitness, type FitnessBounds, fitnessBounds } from './fitness.ts';
+import { JournalQueue, type JournalQueueOptions } from './journal-queue.ts';
+import { LeaderLosses } from './leader-losses.ts';
+import { type SegmentLimits, watchPinnedSegments } from './pinned-segments.ts';
+import { ProposalRounds } from './proposal-rounds.ts';
 
 export interface NodeDriverOptions extends Omit<Runtime, 'keepAlive'>, SegmentLimits {
   readonly self: MemberName;

@@ -5,11 +5,11 @@
  * The logs of a group's replicas fill together. A linked snapshot flushes a memtable, which starts
  * LevelDB's compactions, so the replicas take turns: then a quorum is free of that work.
  */
-import { harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
-import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.js';
-import type { DrivenGroup } from './driven-group.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timing } from '../../../runtime/io/index.ts';
+import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.ts';
+import type { DrivenGroup } from './driven-group.ts';
 
 export interface SegmentLimits {
   /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */

@@ -7,9 +7,9 @@
  *
  * Invariant: while a log has joined, a round is due or a timer runs.
  */
-import { Waiters } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { Waiters } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
 
 export interface RoundLog {
   flush(): void;

@@ -1,5 +1,5 @@
 /** The errors with which the start of a node or a replica ends. */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
 
 export function stoppedError(): ThemisError {
   return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');

@@ -1,12 +1,12 @@
 /** Erases the state and the snapshots of one replica, and moves its journal's base past them. */
 
-import { recordKeys } from '../../../protocols/transaction/index.js';
-import { must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type KeyValueStore, pagesOf, toStoredKey } from '../../../storage/state/index.js';
-import type { ErasureWaits, Obstacle } from '../../../store/contract/index.js';
-import { eraseExpired, eraseState, lostKeys } from '../../../store/core/index.js';
-import type { ShardHost } from './shard-host.js';
+import { recordKeys } from '../../../protocols/transaction/index.ts';
+import { must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type KeyValueStore, pagesOf, toStoredKey } from '../../../storage/state/index.ts';
+import type { ErasureWaits, Obstacle } from '../../../store/contract/index.ts';
+import { eraseExpired, eraseState, lostKeys } from '../../../store/core/index.ts';
+import type { ShardHost } from './shard-host.ts';
 
 export const unreadyReplica: Obstacle = {
   cause: 'replica',

@@ -22,7 +22,7 @@ import {
   type SnapshotPart,
   type SnapshotProgress,
   WriteSessionTable,
-} from '../../../protocols/consensus/index.js';
+} from '../../../protocols/consensus/index.ts';
 import {
   assert,
   harmless,
@@ -32,40 +32,40 @@ import {
   probe,
   SerialQueue,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { isStateBroken, stateDamage } from '../../../storage/tables/index.js';
-import type { CopyReport, RestoreStep } from '../../../store/contract/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { isStateBroken, stateDamage } from '../../../storage/tables/index.ts';
+import type { CopyReport, RestoreStep } from '../../../store/contract/index.ts';
 import {
   type Backend,
   firstRecord,
   stateDirectory,
   stateListenerOf,
-} from '../../../store/core/index.js';
-import { groupName } from '../../../store/health/index.js';
-import type { RangeDigests } from '../apply/range-digests.js';
+} from '../../../store/core/index.ts';
+import { groupName } from '../../../store/health/index.ts';
+import type { RangeDigests } from '../apply/range-digests.ts';
 import {
   openReplicaState,
   type PreparedReplica,
   prepareOrSalvage,
   prepareReplicaState,
-} from '../apply/replica-state.js';
-import type { GroupListener } from '../driver/driven-group.js';
-import { LaggingMembers, type LogOnDisk } from '../driver/lagging-members.js';
-import type { NodeDriver } from '../driver/node-driver.js';
-import { AsideExpiry } from '../repair/aside-expiry.js';
-import { LogFeed } from '../repair/log-feed.js';
-import { RangeExchange } from '../repair/range-exchange.js';
-import { RangeRepair } from '../repair/range-repair.js';
-import { afterClose, type RestorePhase, reportOf, settled } from '../repair/restore-phase.js';
-import { RestoreSources, type RestoreSourcesDeps } from '../repair/restore-sources.js';
-import { type InstalledSnapshot, SnapshotReceiver } from '../repair/snapshot-receiver.js';
-import { SnapshotSender, type SnapshotSenderOptions } from '../repair/snapshot-sender.js';
-import { endsBeforeLog, lostKeys, StateFailure } from '../repair/state-failure.js';
-import { type HostedDeps, OpenReplica } from '../shard/open-replica.js';
-import type { ClusterValues } from '../values/cluster-values.js';
-import { stoppedError } from './open-errors.js';
+} from '../apply/replica-state.ts';
+import type { GroupListener } from '../driver/driven-group.ts';
+import { LaggingMembers, type LogOnDisk } from '../driver/lagging-members.ts';
+import type { NodeDriver } from '../driver/node-driver.ts';
+import { AsideExpiry } from '../repair/aside-expiry.ts';
+import { LogFeed } from '../repair/log-feed.ts';
+import { RangeExchange } from '../repair/range-exchange.ts';
+import { RangeRepair } from '../repair/range-repair.ts';
+import { afterClose, type RestorePhase, reportOf, settled } from '../repair/restore-phase.ts';
+import { RestoreSources, type RestoreSourcesDeps } from '../repair/restore-sources.ts';
+import { type InstalledSnapshot, SnapshotReceiver } from '../repair/snapshot-receiver.ts';
+import { SnapshotSender, type SnapshotSenderOptions } from '../repair/snapshot-sender.ts';
+import { endsBeforeLog, lostKeys, StateFailure } from '../repair/state-failure.ts';
+import { type HostedDeps, OpenReplica } from '../shard/open-replica.ts';
+import type { ClusterValues } from '../values/cluster-values.ts';
+import { stoppedError } from './open-errors.ts';
 
 export interface ShardHostOptions
   extends HostedDeps,

@@ -1,8 +1,8 @@
 /** Removes the damaged files that a replica has set aside, once it has been whole for a day. */
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle } from '../../../runtime/io/index.js';
-import { groupName } from '../../../store/health/index.js';
-import type { HostedDeps, OpenReplica } from '../shard/open-replica.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle } from '../../../runtime/io/index.ts';
+import { groupName } from '../../../store/health/index.ts';
+import type { HostedDeps, OpenReplica } from '../shard/open-replica.ts';
 
 /** A task may start a thread, so one runs only after a start or a repair, and once a day. */
 export class AsideExpiry {

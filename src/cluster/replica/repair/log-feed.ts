@@ -6,11 +6,11 @@ import {
   type EntryBlock,
   entryKinds,
   type PaxosGroup,
-} from '../../../protocols/consensus/index.js';
-import { isShortCommand, referencesIn } from '../../../storage/state/index.js';
-import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { OpenReplica } from '../shard/open-replica.js';
-import { entryTruncated } from './state-failure.js';
+} from '../../../protocols/consensus/index.ts';
+import { isShortCommand, referencesIn } from '../../../storage/state/index.ts';
+import type { LaggingMembers } from '../driver/lagging-members.ts';
+import type { OpenReplica } from '../shard/open-replica.ts';
+import { entryTruncated } from './state-failure.ts';
 
 type StoredLog = Pick<LaggingMembers, 'readFrom' | 'nameAt'>;
 

@@ -1,19 +1,19 @@
 /** Asks the other replicas of a group for ranges of their states, and answers their queries. */
-import type { RangeMessage } from '../../../protocols/consensus/index.js';
-import { assert, bufferOf, harmless } from '../../../runtime/base/index.js';
-import { bodyOf, bodyReader } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
-import { overlap, summarized } from '../../../storage/state/index.js';
-import { isStateBroken } from '../../../storage/tables/index.js';
-import type { OpenReplica } from '../shard/open-replica.js';
+import type { RangeMessage } from '../../../protocols/consensus/index.ts';
+import { assert, bufferOf, harmless } from '../../../runtime/base/index.ts';
+import { bodyOf, bodyReader } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { within } from '../../../runtime/io/index.ts';
+import { overlap, summarized } from '../../../storage/state/index.ts';
+import { isStateBroken } from '../../../storage/tables/index.ts';
+import type { OpenReplica } from '../shard/open-replica.ts';
 import {
   type RangeAnswer,
   type RangeQuery,
   rangeAnswerCodec,
   rangeQueryCodec,
-} from './range-messages.js';
-import type { SentTablesDeps } from './sent-tables.js';
+} from './range-messages.ts';
+import type { SentTablesDeps } from './sent-tables.ts';
 
 export interface RangeExchangeDeps
   extends Omit<SentTablesDeps, 'lagging' | 'copyRate' | 'hasWrongRecord'> {

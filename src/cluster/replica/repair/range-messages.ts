@@ -5,15 +5,15 @@
  *
  * Kinds count from 1. Kinds and fields have the order of the codecs below.
  */
-import { invalidMessage } from '../../../runtime/base/index.js';
-import { bytes, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.js';
+import { invalidMessage } from '../../../runtime/base/index.ts';
+import { bytes, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.ts';
 import {
   type RangeSummary,
   type RepairPage,
   rangePageCodec,
   rangeSummaryCodec,
   type StoredRange,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 
 export type RangeQuery =
   | { readonly kind: 'doubts' }

@@ -11,10 +11,10 @@
  * in doubt leads only while no peer can give them; it then serves all other keys. It reports them
  * as lost only once every voter has answered that it lacks them, and its own log does, too.
  */
-import { votersOf } from '../../../protocols/consensus/index.js';
-import { assert, compareKeys, probe } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause, type TimerHandle } from '../../../runtime/io/index.js';
+import { votersOf } from '../../../protocols/consensus/index.ts';
+import { assert, compareKeys, probe } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause, type TimerHandle } from '../../../runtime/io/index.ts';
 import {
   asDamaged,
   bytesOfRecords,
@@ -23,16 +23,16 @@ import {
   readMeta,
   type StoredRange,
   withoutRange,
-} from '../../../storage/state/index.js';
-import type { PeerCondition } from '../../../storage/tables/index.js';
-import { stateDirectory } from '../../../store/core/index.js';
-import { groupName } from '../../../store/health/index.js';
-import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { HostedDeps, OpenReplica } from '../shard/open-replica.js';
-import type { RangeExchange } from './range-exchange.js';
-import type { RangeAnswer } from './range-messages.js';
-import type { RestoreSources } from './restore-sources.js';
-import { lostKeys } from './state-failure.js';
+} from '../../../storage/state/index.ts';
+import type { PeerCondition } from '../../../storage/tables/index.ts';
+import { stateDirectory } from '../../../store/core/index.ts';
+import { groupName } from '../../../store/health/index.ts';
+import type { LaggingMembers } from '../driver/lagging-members.ts';
+import type { HostedDeps, OpenReplica } from '../shard/open-replica.ts';
+import type { RangeExchange } from './range-exchange.ts';
+import type { RangeAnswer } from './range-messages.ts';
+import type { RestoreSources } from './restore-sources.ts';
+import { lostKeys } from './state-failure.ts';
 
 export interface RangeRepairDeps extends Pick<HostedDeps, 'backend' | 'setting' | 'metrics'> {
   readonly replica: OpenReplica;

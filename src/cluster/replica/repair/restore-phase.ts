@@ -7,9 +7,9 @@
  *
  * A failure (state-failure.ts) can interrupt each phase, and does not end it.
  */
-import type { RestoreStep } from '../../../store/contract/index.js';
-import type { RangeRepair } from './range-repair.js';
-import type { StateFailure } from './state-failure.js';
+import type { RestoreStep } from '../../../store/contract/index.ts';
+import type { RangeRepair } from './range-repair.ts';
+import type { StateFailure } from './state-failure.ts';
 
 export type RestorePhase =
   | { readonly kind: 'settled' }

@@ -8,18 +8,18 @@
  *   5  none: if no voter has a state, an empty state has all keys in doubt. It applies the log, so
  *      the shard serves its newest writes and reports the loss, and the other shards are unaffected
  */
-import { type PaxosGroup, votersOf } from '../../../protocols/consensus/index.js';
-import { generationOf, groupOf, type SlotMap } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { territoryKey, versionFloorKey } from '../../../storage/state/index.js';
-import type { PreparedReplica } from '../apply/replica-state.js';
-import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { NodeDriver } from '../driver/node-driver.js';
-import type { HostedDeps } from '../shard/open-replica.js';
-import { Territory } from '../shard/territory.js';
-import { earliestStart, lastOrphanedCommit } from './log-feed.js';
-import type { RangeExchange } from './range-exchange.js';
+import { type PaxosGroup, votersOf } from '../../../protocols/consensus/index.ts';
+import { generationOf, groupOf, type SlotMap } from '../../../protocols/metadata/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { territoryKey, versionFloorKey } from '../../../storage/state/index.ts';
+import type { PreparedReplica } from '../apply/replica-state.ts';
+import type { LaggingMembers } from '../driver/lagging-members.ts';
+import type { NodeDriver } from '../driver/node-driver.ts';
+import type { HostedDeps } from '../shard/open-replica.ts';
+import { Territory } from '../shard/territory.ts';
+import { earliestStart, lastOrphanedCommit } from './log-feed.ts';
+import type { RangeExchange } from './range-exchange.ts';
 
 export interface RestoreSourcesDeps
   extends Pick<HostedDeps, 'backend' | 'group' | 'setting' | 'slots'> {

@@ -1,18 +1,18 @@
 /** Links a replica's tables for a member, and reads them as one stream (table-copy.ts). */
 
-import type { EntryName } from '../../../protocols/consensus/index.js';
-import type { RateLimit, WorkMeter } from '../../../runtime/background/index.js';
-import { harmless, ThemisError } from '../../../runtime/base/index.js';
+import type { EntryName } from '../../../protocols/consensus/index.ts';
+import type { RateLimit, WorkMeter } from '../../../runtime/background/index.ts';
+import { harmless, ThemisError } from '../../../runtime/base/index.ts';
 import {
   type Backend,
   type ComputeTarget,
   partAt,
   streamBytes,
   type TableList,
-} from '../../../store/core/index.js';
-import type { LaggingMembers } from '../driver/lagging-members.js';
-import type { NodeDriver } from '../driver/node-driver.js';
-import type { OpenReplica } from '../shard/open-replica.js';
+} from '../../../store/core/index.ts';
+import type { LaggingMembers } from '../driver/lagging-members.ts';
+import type { NodeDriver } from '../driver/node-driver.ts';
+import type { OpenReplica } from '../shard/open-replica.ts';
 
 export interface SentTablesDeps {
   readonly backend: Backend;

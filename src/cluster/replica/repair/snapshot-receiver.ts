@@ -10,7 +10,7 @@ import {
   type GroupEvent,
   type MemberName,
   type SnapshotPart,
-} from '../../../protocols/consensus/index.js';
+} from '../../../protocols/consensus/index.ts';
 import {
   assert,
   bufferOf,
@@ -21,27 +21,27 @@ import {
   must,
   probe,
   SerialQueue,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type Clock,
   pause,
   unlessRefused,
   withFile,
   writeWhole,
-} from '../../../runtime/io/index.js';
-import { bytesOfFiles } from '../../../storage/tables/index.js';
-import { snapshotPath } from '../../../storage/wal/index.js';
+} from '../../../runtime/io/index.ts';
+import { bytesOfFiles } from '../../../storage/tables/index.ts';
+import { snapshotPath } from '../../../storage/wal/index.ts';
 import {
   copyPath,
   type FilePart,
   type MissingTable,
   partAt,
   type TableList,
-} from '../../../store/core/index.js';
-import { groupName } from '../../../store/health/index.js';
-import { CopyProgress } from '../driver/copy-progress.js';
-import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.js';
+} from '../../../store/core/index.ts';
+import { groupName } from '../../../store/health/index.ts';
+import { CopyProgress } from '../driver/copy-progress.ts';
+import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.ts';
 
 export interface SnapshotReceiverOptions
   extends Pick<SnapshotSenderOptions, 'backend' | 'group' | 'setting' | 'driver' | 'failed'> {

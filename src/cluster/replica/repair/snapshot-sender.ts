@@ -17,13 +17,13 @@ import {
   nodeOf,
   type PaxosGroup,
   type SnapshotProgress,
-} from '../../../protocols/consensus/index.js';
-import { assert, isThemisError, ThemisError, viewOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { readWhole, type TimerHandle, unlessRefused } from '../../../runtime/io/index.js';
-import { snapshotPath } from '../../../storage/wal/index.js';
-import { copyPath } from '../../../store/core/index.js';
-import { openTables, type SentState, type SentTablesDeps } from './sent-tables.js';
+} from '../../../protocols/consensus/index.ts';
+import { assert, isThemisError, ThemisError, viewOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { readWhole, type TimerHandle, unlessRefused } from '../../../runtime/io/index.ts';
+import { snapshotPath } from '../../../storage/wal/index.ts';
+import { copyPath } from '../../../store/core/index.ts';
+import { openTables, type SentState, type SentTablesDeps } from './sent-tables.ts';
 
 export interface SnapshotSenderOptions extends SentTablesDeps {
   /** Index of the newest copied snapshot; takes one when there is none from this index on. */

@@ -1,9 +1,9 @@
 /**
  * Tracks the failure of a replica's state: its cause, whether it needs a rebuild, and the retry.
  */
-import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { isTransient, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
-import { damageBehind, type StateDamage } from '../../../storage/tables/index.js';
+import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { isTransient, type TimerHandle, type Timers } from '../../../runtime/io/index.ts';
+import { damageBehind, type StateDamage } from '../../../storage/tables/index.ts';
 
 /** Delay before the state is reopened, in milliseconds; it doubles with each failure. */
 const retryMsMin = 20;

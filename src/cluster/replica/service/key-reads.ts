@@ -2,21 +2,21 @@
  * A leader's reads of keys, before its leadership is confirmed. They resolve with committed
  * values, and judge expiry by one reading of the clock.
  */
-import { votersOf } from '../../../protocols/consensus/index.js';
-import { nameOf, trackedRead } from '../../../protocols/transaction/index.js';
-import { isBytes, isThemisError, must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { inSlices, type SlicePace } from '../../../runtime/io/index.js';
+import { votersOf } from '../../../protocols/consensus/index.ts';
+import { nameOf, trackedRead } from '../../../protocols/transaction/index.ts';
+import { isBytes, isThemisError, must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { inSlices, type SlicePace } from '../../../runtime/io/index.ts';
 import {
   far,
   type HasExpired,
   isProbeKey,
   omittedValues,
   type StoredValue,
-} from '../../../storage/state/index.js';
-import type { KeyEntry, LeaderClaim, StaleValue } from '../../../store/contract/index.js';
-import { type Store, withinOneAnswer } from '../../../store/core/index.js';
-import type { OpenReplica } from '../shard/open-replica.js';
+} from '../../../storage/state/index.ts';
+import type { KeyEntry, LeaderClaim, StaleValue } from '../../../store/contract/index.ts';
+import { type Store, withinOneAnswer } from '../../../store/core/index.ts';
+import type { OpenReplica } from '../shard/open-replica.ts';
 
 /**
  * How the leadership is proved.

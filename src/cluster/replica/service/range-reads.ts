@@ -1,16 +1,16 @@
 /** A leader's part in a scan that pauses no shard. store/contract/node-ranges.ts calls it. */
-import { spanOf, type TrackedPoint } from '../../../protocols/transaction/index.js';
-import { boundsOf, harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type EntryVisitor, omittedValue } from '../../../storage/state/index.js';
+import { spanOf, type TrackedPoint } from '../../../protocols/transaction/index.ts';
+import { boundsOf, harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type EntryVisitor, omittedValue } from '../../../storage/state/index.ts';
 import type {
   InlineEntry,
   OpenedRange,
   QueriedRange,
   RangeRequest,
-} from '../../../store/contract/index.js';
-import type { OpenReplica } from '../shard/open-replica.js';
-import { claimOf } from './key-reads.js';
+} from '../../../store/contract/index.ts';
+import type { OpenReplica } from '../shard/open-replica.ts';
+import { claimOf } from './key-reads.ts';
 
 /**
  * Whether no key of the range is locked, and no write to it was proposed after the request's

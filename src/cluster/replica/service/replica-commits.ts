@@ -7,7 +7,7 @@ import {
   type TransactionShard,
   trackedRead,
   unchangedCheck,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 
 export interface ReplicaCommitsDeps {
   /** Throws THEMIS_NOT_LEADER. */

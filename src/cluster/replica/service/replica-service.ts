@@ -1,16 +1,16 @@
 /** The ShardService of a replica in this process. */
-import { shardNumber, shownVersion } from '../../../protocols/metadata/index.js';
-import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.js';
-import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.js';
+import { shardNumber, shownVersion } from '../../../protocols/metadata/index.ts';
+import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.ts';
+import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.ts';
 import {
   harmless,
   isThemisError,
   type KeyRange,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { SlicePace } from '../../../runtime/io/index.js';
-import { kinds } from '../../../runtime/slo/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { SlicePace } from '../../../runtime/io/index.ts';
+import { kinds } from '../../../runtime/slo/index.ts';
 import {
   type EntryVisitor,
   isProbeKey,
@@ -20,7 +20,7 @@ import {
   type StateQuery,
   type StoreCursor,
   transactionKeysStart,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import {
   type CommandAnswer,
   type CommandNumber,
@@ -53,23 +53,23 @@ import {
   type ValuesRequest,
   type WitnessAnswer,
   type WriteSessionPosition,
-} from '../../../store/contract/index.js';
-import { recordedClear, type Store } from '../../../store/core/index.js';
-import { HoldingCursor } from '../../../store/scans/index.js';
+} from '../../../store/contract/index.ts';
+import { recordedClear, type Store } from '../../../store/core/index.ts';
+import { HoldingCursor } from '../../../store/scans/index.ts';
 import {
   type ChangeFeed,
   type ChangePage,
   ChangePageBuilder,
   type HistoryKeeper,
-} from '../../../store/watch/index.js';
+} from '../../../store/watch/index.ts';
 import {
   commandKind,
   throttledBytes,
   type WriteThrottle,
   writesOf,
-} from '../../../store/writes/index.js';
-import type { ShardHost } from '../host/shard-host.js';
-import type { OpenReplica } from '../shard/open-replica.js';
+} from '../../../store/writes/index.ts';
+import type { ShardHost } from '../host/shard-host.ts';
+import type { OpenReplica } from '../shard/open-replica.ts';
 import {
   claimOf,
   type LeaderValues,
@@ -78,10 +78,10 @@ import {
   readValues,
   valuesInSlices,
   valuesOf,
-} from './key-reads.js';
-import { isUnchanged, openRange, queryRange } from './range-reads.js';
-import { replicaCommits } from './replica-commits.js';
-import { ServedCallMeter, type ServedCallMeterDeps } from './served-call-meter.js';
+} from './key-reads.ts';
+import { isUnchanged, openRange, queryRange } from './range-reads.ts';
+import { replicaCommits } from './replica-commits.ts';
+import { ServedCallMeter, type ServedCallMeterDeps } from './served-call-meter.ts';
 
 interface ReplicaServiceDeps extends ServedCallMeterDeps {
   readonly throttle?: WriteThrottle | undefined;

@@ -1,5 +1,5 @@
 /** Counts the calls that a replica serves, and times them unless an embedded database does. */
-import { compareBytes, type KeyRange } from '../../../runtime/base/index.js';
+import { compareBytes, type KeyRange } from '../../../runtime/base/index.ts';
 import {
   type CallMeter,
   endsCall,
@@ -7,13 +7,13 @@ import {
   kinds,
   type SampledKeys,
   untimed,
-} from '../../../runtime/slo/index.js';
+} from '../../../runtime/slo/index.ts';
 import {
   isUserRead,
   isUserScan,
   readThrough,
   type StoreCursor,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 
 export interface ServedCallMeterDeps {
   readonly calls: CallMeter;

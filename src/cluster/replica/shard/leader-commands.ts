@@ -6,30 +6,30 @@
  * A session is open under one ballot only. Every error but THEMIS_OUTCOME_UNKNOWN means that the
  * command was not written.
  */
-import type { WriteSessionTable } from '../../../protocols/consensus/index.js';
-import { shownVersion } from '../../../protocols/metadata/index.js';
+import type { WriteSessionTable } from '../../../protocols/consensus/index.ts';
+import { shownVersion } from '../../../protocols/metadata/index.ts';
 import {
   receiptKey,
   type TransactionOperation,
   type WriteCheck,
   writeConflict,
-} from '../../../protocols/transaction/index.js';
-import { evictOldest, isThemisError, malformed, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { evictOldest, isThemisError, malformed, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Timers } from '../../../runtime/io/index.ts';
 import {
   type CommandNumber,
   type LeaderOutcome,
   notLeader,
   type ShardCommand,
-} from '../../../store/contract/index.js';
-import { type CommandHost, decideAtShard, type Store } from '../../../store/core/index.js';
+} from '../../../store/contract/index.ts';
+import { type CommandHost, decideAtShard, type Store } from '../../../store/core/index.ts';
 import {
   type CommandOutcome,
   checkKey,
   isAddition,
   readsKey,
-} from '../../../store/writes/index.js';
+} from '../../../store/writes/index.ts';
 
 type LeaderShard = Store['transactionShard'];
 

@@ -6,17 +6,17 @@
  *   key    `leaderKey`
  *   value  the ballot, in decimal digits
  */
-import type { Ballot } from '../../../protocols/consensus/index.js';
-import { harmless } from '../../../runtime/base/index.js';
-import type { Runtime } from '../../../runtime/io/index.js';
+import type { Ballot } from '../../../protocols/consensus/index.ts';
+import { harmless } from '../../../runtime/base/index.ts';
+import type { Runtime } from '../../../runtime/io/index.ts';
 import {
   leaderKey,
   Runs,
   runsKey,
   unlessDamaged,
   versionFloorKey,
-} from '../../../storage/state/index.js';
-import type { Store } from '../../../store/core/index.js';
+} from '../../../storage/state/index.ts';
+import type { Store } from '../../../store/core/index.ts';
 
 export interface LeaderRunsDeps extends Pick<Runtime, 'clock' | 'random'> {
   /**

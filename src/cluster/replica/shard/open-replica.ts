@@ -8,17 +8,17 @@ import {
   entryKinds,
   type GroupRole,
   type WriteSessionTable,
-} from '../../../protocols/consensus/index.js';
-import { groupOf, type SlotMap } from '../../../protocols/metadata/index.js';
+} from '../../../protocols/consensus/index.ts';
+import { groupOf, type SlotMap } from '../../../protocols/metadata/index.ts';
 import {
   type Participant,
   recordKeys,
   type TransactionPeer,
-} from '../../../protocols/transaction/index.js';
-import type { RateLimit } from '../../../runtime/background/index.js';
-import { assert, type KeyRange, type ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause } from '../../../runtime/io/index.js';
+} from '../../../protocols/transaction/index.ts';
+import type { RateLimit } from '../../../runtime/background/index.ts';
+import { assert, type KeyRange, type ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause } from '../../../runtime/io/index.ts';
 import {
   blobOf,
   commandHeaderBytes,
@@ -39,14 +39,14 @@ import {
   type StoreCursor,
   usingMemory,
   wholeFrom,
-} from '../../../storage/state/index.js';
-import { isStateBroken } from '../../../storage/tables/index.js';
+} from '../../../storage/state/index.ts';
+import { isStateBroken } from '../../../storage/tables/index.ts';
 import {
   type CommandSession,
   notLeader,
   type SessionWrite,
   type WriteSessionPosition,
-} from '../../../store/contract/index.js';
+} from '../../../store/contract/index.ts';
 import {
   BlobCatalog,
   type Checkpoint,
@@ -54,24 +54,24 @@ import {
   StateAudit,
   Store,
   type StoreReplica,
-} from '../../../store/core/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
-import { GroupChanges, type ReadJournalChanges } from '../apply/group-changes.js';
-import { type GroupMemory, groupBuffers, type NodeMemory } from '../apply/node-memory.js';
-import { PreparedWrites, type ShorteningRules } from '../apply/prepared-writes.js';
-import { RangeDigests } from '../apply/range-digests.js';
-import { ReplicaSnapshots, type ReplicaSnapshotsDeps } from '../apply/replica-snapshots.js';
-import type { ReplicaState } from '../apply/replica-state.js';
-import { ShardLog } from '../apply/shard-log.js';
-import type { NodeDriver } from '../driver/node-driver.js';
-import type { ClusterValues } from '../values/cluster-values.js';
-import { ShardValues } from '../values/shard-values.js';
-import type { ValueRepair } from '../values/value-repair.js';
-import { LeaderCommands } from './leader-commands.js';
-import type { LeaderRuns } from './leader-runs.js';
-import { ReadBarriers } from './read-barriers.js';
-import { ShardTerritory } from './shard-territory.js';
-import { WriteSessions } from './write-sessions.js';
+} from '../../../store/core/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
+import { GroupChanges, type ReadJournalChanges } from '../apply/group-changes.ts';
+import { type GroupMemory, groupBuffers, type NodeMemory } from '../apply/node-memory.ts';
+import { PreparedWrites, type ShorteningRules } from '../apply/prepared-writes.ts';
+import { RangeDigests } from '../apply/range-digests.ts';
+import { ReplicaSnapshots, type ReplicaSnapshotsDeps } from '../apply/replica-snapshots.ts';
+import type { ReplicaState } from '../apply/replica-state.ts';
+import { ShardLog } from '../apply/shard-log.ts';
+import type { NodeDriver } from '../driver/node-driver.ts';
+import type { ClusterValues } from '../values/cluster-values.ts';
+import { ShardValues } from '../values/shard-values.ts';
+import type { ValueRepair } from '../values/value-repair.ts';
+import { LeaderCommands } from './leader-commands.ts';
+import type { LeaderRuns } from './leader-runs.ts';
+import { ReadBarriers } from './read-barriers.ts';
+import { ShardTerritory } from './shard-territory.ts';
+import { WriteSessions } from './write-sessions.ts';
 
 /** The part of a replica's dependencies that outlives its state. */
 export interface HostedDeps

@@ -4,13 +4,13 @@
  * follow the rule of store/core/commit/read-horizon.ts.
  */
 
-import { nameOf } from '../../../protocols/transaction/index.js';
-import { harmless, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { RunDeadline, type Timers } from '../../../runtime/io/index.js';
-import { notLeader } from '../../../store/contract/index.js';
-import type { Committer, Store } from '../../../store/core/index.js';
-import type { ShardLog } from '../apply/shard-log.js';
+import { nameOf } from '../../../protocols/transaction/index.ts';
+import { harmless, type KeyRange, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { RunDeadline, type Timers } from '../../../runtime/io/index.ts';
+import { notLeader } from '../../../store/contract/index.ts';
+import type { Committer, Store } from '../../../store/core/index.ts';
+import type { ShardLog } from '../apply/shard-log.ts';
 
 /** Invariant: a version that a cut gets is never above the store's horizon. */
 export class ReadBarriers {

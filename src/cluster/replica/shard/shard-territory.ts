@@ -10,11 +10,11 @@ import {
   type SlotMap,
   shardNumber,
   slotOf,
-} from '../../../protocols/metadata/index.js';
-import { nameOf } from '../../../protocols/transaction/index.js';
-import { isBytes, isThemisError, malformed, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause } from '../../../runtime/io/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { nameOf } from '../../../protocols/transaction/index.ts';
+import { isBytes, isThemisError, malformed, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause } from '../../../runtime/io/index.ts';
 import {
   belongsToData,
   filtered,
@@ -25,13 +25,13 @@ import {
   staysWithShard,
   territoryKey,
   transactionKeysStart,
-} from '../../../storage/state/index.js';
-import { notLeader, type SlotPage } from '../../../store/contract/index.js';
-import type { Backend, Store } from '../../../store/core/index.js';
-import { inFittingBatches } from '../../../store/writes/index.js';
-import type { ReplicaState } from '../apply/replica-state.js';
-import type { ShardLog } from '../apply/shard-log.js';
-import { Territory } from './territory.js';
+} from '../../../storage/state/index.ts';
+import { notLeader, type SlotPage } from '../../../store/contract/index.ts';
+import type { Backend, Store } from '../../../store/core/index.ts';
+import { inFittingBatches } from '../../../store/writes/index.ts';
+import type { ReplicaState } from '../apply/replica-state.ts';
+import type { ShardLog } from '../apply/shard-log.ts';
+import { Territory } from './territory.ts';
 
 export interface ShardTerritoryDeps {
   readonly backend: Pick<Backend, 'kernel' | 'timers' | 'background'>;

@@ -11,8 +11,8 @@
  * of this record is its origin. With its own first split it adds a run of the slot `limits.slots`,
  * which no key has, whose index is the origin.
  */
-import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 export interface LostRun {
   readonly first: number;

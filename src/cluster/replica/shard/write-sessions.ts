@@ -11,10 +11,10 @@
  * session.
  */
 
-import type { WriteSessionTable } from '../../../protocols/consensus/index.js';
-import { harmless, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { SessionWrite } from '../../../store/contract/index.js';
+import type { WriteSessionTable } from '../../../protocols/consensus/index.ts';
+import { harmless, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { SessionWrite } from '../../../store/contract/index.ts';
 
 interface Attached {
   /** The sequence number of the newest accepted write. */

@@ -1,13 +1,13 @@
 /** The redundancy of large values for a given number of nodes. */
 
-import type { RedundancyOption, ValidatedOptions } from '../../../runtime/config/index.js';
+import type { RedundancyOption, ValidatedOptions } from '../../../runtime/config/index.ts';
 import {
   type Code,
   codeOfRedundancy,
   type DurableCode,
   durableCode,
   type Manifest,
-} from '../../../storage/blob/index.js';
+} from '../../../storage/blob/index.ts';
 
 export type Redundancies = Pick<ValidatedOptions, 'redundancy' | 'redundancyByPrefix'>;
 

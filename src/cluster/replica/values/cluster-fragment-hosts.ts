@@ -3,10 +3,10 @@
  * and deletions carry the leader's ballot as a fencing token, so that a deposed leader cannot
  * delete a copy that the new one relies on.
  */
-import { isLeaderLost, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import { isLeaderLost, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { within } from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   type CatalogValue,
   type Code,
@@ -18,14 +18,14 @@ import {
   type Manifest,
   type PlaceZones,
   type SharedSlab,
-} from '../../../storage/blob/index.js';
-import type { FragmentName } from '../../../storage/device/index.js';
-import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
-import { FragmentBalance } from './fragment-balance.js';
-import type { FragmentSearch } from './fragment-search.js';
-import { sendFragment } from './nodes-as-devices.js';
-import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
-import { type CodedValue, type HeldFragments, WholeCopies } from './whole-copies.js';
+} from '../../../storage/blob/index.ts';
+import type { FragmentName } from '../../../storage/device/index.ts';
+import type { FragmentNode, RepairFence } from '../../../store/contract/index.ts';
+import { FragmentBalance } from './fragment-balance.ts';
+import type { FragmentSearch } from './fragment-search.ts';
+import { sendFragment } from './nodes-as-devices.ts';
+import { type GatheringDeps, gather, type Holder } from './stripe-gathering.ts';
+import { type CodedValue, type HeldFragments, WholeCopies } from './whole-copies.ts';
 
 export interface ClusterFragmentHostsDeps extends GatheringDeps {
   readonly kernel: Kernel;

@@ -16,9 +16,9 @@ import {
   isThemisError,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
-import { type Clock, keepAlivePause } from '../../../runtime/io/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../../runtime/config/index.ts';
+import { type Clock, keepAlivePause } from '../../../runtime/io/index.ts';
 import {
   type BlobDevices,
   type BlobNames,
@@ -42,8 +42,8 @@ import {
   strideOf,
   stripeCount,
   stripeLength,
-} from '../../../storage/blob/index.js';
-import type { DeviceSet } from '../../../storage/device/index.js';
+} from '../../../storage/blob/index.ts';
+import type { DeviceSet } from '../../../storage/device/index.ts';
 import type {
   BusyValues,
   FragmentNode,
@@ -53,8 +53,8 @@ import type {
   ValueChunks,
   ValueService,
   ValueStat,
-} from '../../../store/contract/index.js';
-import type { Backend } from '../../../store/core/index.js';
+} from '../../../store/contract/index.ts';
+import type { Backend } from '../../../store/core/index.ts';
 import {
   codeOfBegun,
   codeOfCluster,
@@ -63,13 +63,13 @@ import {
   type Redundancies,
   redundancyOfKey,
   withCopies,
-} from './cluster-code.js';
-import { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
-import { countPresent, countWholeCopies, FragmentSearch } from './fragment-search.js';
-import { LocalFragments } from './local-fragments.js';
-import { nodesAsDevices } from './nodes-as-devices.js';
-import { RecentValues } from './recent-values.js';
-import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
+} from './cluster-code.ts';
+import { ClusterFragmentHosts } from './cluster-fragment-hosts.ts';
+import { countPresent, countWholeCopies, FragmentSearch } from './fragment-search.ts';
+import { LocalFragments } from './local-fragments.ts';
+import { nodesAsDevices } from './nodes-as-devices.ts';
+import { RecentValues } from './recent-values.ts';
+import { type GatheringDeps, gather, type Holder } from './stripe-gathering.ts';
 
 export interface ClusterValuesDeps {
   readonly backend: Backend;

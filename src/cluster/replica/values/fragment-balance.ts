@@ -9,8 +9,8 @@
  *
  * Moves end: each lowers the sum, over all nodes, of (bytes of this shard)² / capacity.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { FragmentSpace } from '../../../store/contract/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { FragmentSpace } from '../../../store/contract/index.ts';
 
 type BytesByNode = ReadonlyMap<number, number>;
 

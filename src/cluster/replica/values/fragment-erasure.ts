@@ -11,9 +11,9 @@
  * A write can name such a value only after a leader has located its fragments. That search either
  * comes before the deletion, and prevents it by the first rule, or does not count the fragment.
  */
-import type { BusyValues, ErasureWaits, Obstacle } from '../../../store/contract/index.js';
-import { type Backend, eraseDevices, visitFragments } from '../../../store/core/index.js';
-import type { LocalFragments } from './local-fragments.js';
+import type { BusyValues, ErasureWaits, Obstacle } from '../../../store/contract/index.ts';
+import { type Backend, eraseDevices, visitFragments } from '../../../store/core/index.ts';
+import type { LocalFragments } from './local-fragments.ts';
 
 type ValueFilter = (values: readonly number[]) => Promise<readonly number[]>;
 

@@ -1,10 +1,10 @@
 /** Queries the nodes about their fragments and snapshots, with a timeout for each. */
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Timers, within } from '../../../runtime/io/index.js';
-import { type Manifest, stripeCount } from '../../../storage/blob/index.js';
-import type { FragmentNode, FragmentSpace, RepairFence } from '../../../store/contract/index.js';
-import type { Holder } from './stripe-gathering.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Timers, within } from '../../../runtime/io/index.ts';
+import { type Manifest, stripeCount } from '../../../storage/blob/index.ts';
+import type { FragmentNode, FragmentSpace, RepairFence } from '../../../store/contract/index.ts';
+import type { Holder } from './stripe-gathering.ts';
 
 interface SearchOptions {
   /** Default: the reachable nodes. An unreachable one costs a timeout. */

@@ -10,13 +10,13 @@
  * of a catalog. Positions in the index do not survive a restart.
  */
 
-import type { BackgroundScheduler, WorkMeter } from '../../../runtime/background/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventLog } from '../../../runtime/events/index.js';
-import { pause, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
-import { type RepairMetrics, Scrub, type ScrubStep } from '../../../storage/blob/index.js';
-import type { DeviceSet, ExpectedFragment } from '../../../storage/device/index.js';
-import type { LocalFragments } from './local-fragments.js';
+import type { BackgroundScheduler, WorkMeter } from '../../../runtime/background/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventLog } from '../../../runtime/events/index.ts';
+import { pause, type TimerHandle, type Timing } from '../../../runtime/io/index.ts';
+import { type RepairMetrics, Scrub, type ScrubStep } from '../../../storage/blob/index.ts';
+import type { DeviceSet, ExpectedFragment } from '../../../storage/device/index.ts';
+import type { LocalFragments } from './local-fragments.ts';
 
 export interface FragmentUpkeepDeps extends Timing {
   readonly fragments: LocalFragments;

@@ -3,10 +3,10 @@
  * or with the first query if they exist, so a node without large values has none.
  */
 
-import type { ReportWork } from '../../../runtime/background/index.js';
-import { harmless, must, ThemisError, Waiters } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { SystemError } from '../../../runtime/io/index.js';
+import type { ReportWork } from '../../../runtime/background/index.ts';
+import { harmless, must, ThemisError, Waiters } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { SystemError } from '../../../runtime/io/index.ts';
 import {
   type BlobExtent,
   decodeManifest,
@@ -16,7 +16,7 @@ import {
   type RepairMetrics,
   SharedSlab,
   stripeCount,
-} from '../../../storage/blob/index.js';
+} from '../../../storage/blob/index.ts';
 import {
   DeviceSet,
   type ExpectedFragment,
@@ -24,17 +24,17 @@ import {
   type FragmentRead,
   sealedFragment,
   volumesFolder,
-} from '../../../storage/device/index.js';
-import type { Identity } from '../../../storage/wal/index.js';
+} from '../../../storage/device/index.ts';
+import type { Identity } from '../../../storage/wal/index.ts';
 import type {
   FragmentNode,
   FragmentSpace,
   Obstacle,
   RepairFence,
   SealedBytes,
-} from '../../../store/contract/index.js';
-import { type Backend, formerDevices } from '../../../store/core/index.js';
-import { RecentValues } from './recent-values.js';
+} from '../../../store/contract/index.ts';
+import { type Backend, formerDevices } from '../../../store/core/index.ts';
+import { RecentValues } from './recent-values.ts';
 
 export interface LocalFragmentsDeps {
   readonly backend: Backend;

@@ -1,9 +1,9 @@
 /** Presents the nodes of a cluster to BlobWrites as devices. */
-import { harmless, ThemisError } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { asThemisError, type WriteDevices } from '../../../storage/blob/index.js';
-import { type FragmentName, placeFragment } from '../../../storage/device/index.js';
-import type { FragmentNode, SealedBytes } from '../../../store/contract/index.js';
+import { harmless, ThemisError } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { asThemisError, type WriteDevices } from '../../../storage/blob/index.ts';
+import { type FragmentName, placeFragment } from '../../../storage/device/index.ts';
+import type { FragmentNode, SealedBytes } from '../../../store/contract/index.ts';
 
 export function nodesAsDevices(
   nodes: () => readonly FragmentNode[],

@@ -2,8 +2,8 @@
  * Large values that were written or located within `unnamedValueMs`. They are no garbage yet,
  * because a write may be about to refer to them.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
 
 export class RecentValues {
   readonly #clock: Clock;

@@ -3,21 +3,21 @@
  * deletes fragments, although followers apply the same deletions. It first keeps an unreferenced
  * value among the replaced values of its node, for watches.
  */
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type BlobDraft,
   type ByteRange,
   decodeManifest,
   sizedExtent,
-} from '../../../storage/blob/index.js';
-import { type BlobReference, blobOf } from '../../../storage/state/index.js';
-import { lostBeforeWrite, type ValueStat } from '../../../store/contract/index.js';
-import type { StoreBlobs } from '../../../store/core/index.js';
-import { orInline, type WrittenValue } from '../../../store/values/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
-import type { ReplacedValue } from './cluster-values.js';
-import { ValueRepair, type ValueRepairDeps } from './value-repair.js';
+} from '../../../storage/blob/index.ts';
+import { type BlobReference, blobOf } from '../../../storage/state/index.ts';
+import { lostBeforeWrite, type ValueStat } from '../../../store/contract/index.ts';
+import type { StoreBlobs } from '../../../store/core/index.ts';
+import { orInline, type WrittenValue } from '../../../store/values/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
+import type { ReplacedValue } from './cluster-values.ts';
+import { ValueRepair, type ValueRepairDeps } from './value-repair.ts';
 
 interface ShardValuesDeps extends ValueRepairDeps {
   /** See ShardTerritory. */

@@ -3,9 +3,9 @@
  * Every fragment is verified against the manifest. A fetch that takes `fragmentHedgeMs` is hedged:
  * other fragments are fetched beside it, and its node is asked last until it answers.
  */
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Timers, within } from '../../../runtime/io/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Timers, within } from '../../../runtime/io/index.ts';
 import {
   type BlobCompute,
   digestOf,
@@ -13,8 +13,8 @@ import {
   type Manifest,
   type SharedSlab,
   stripeLength,
-} from '../../../storage/blob/index.js';
-import type { FragmentNode } from '../../../store/contract/index.js';
+} from '../../../storage/blob/index.ts';
+import type { FragmentNode } from '../../../store/contract/index.ts';
 
 /** The fragments of a value at one node; see FragmentNode.find. */
 export interface Holder {

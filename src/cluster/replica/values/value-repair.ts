@@ -3,21 +3,21 @@
  * leadership, and serves the steps of requested jobs with it.
  */
 
-import type { ValueRisk } from '../../../protocols/metadata/index.js';
-import type { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { isLeaderLost } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import type { ValueRisk } from '../../../protocols/metadata/index.ts';
+import type { BackgroundScheduler } from '../../../runtime/background/index.ts';
+import { isLeaderLost } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import type { TimerHandle, Timing } from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   decodeManifest,
   deviceBytes,
   type RepairMetrics,
   ShardRepair,
   stripeCount,
-} from '../../../storage/blob/index.js';
-import type { BlobEntry } from '../../../storage/state/index.js';
+} from '../../../storage/blob/index.ts';
+import type { BlobEntry } from '../../../storage/state/index.ts';
 import {
   nothingRepaired,
   notLeader,
@@ -26,10 +26,10 @@ import {
   type RepairStep,
   type RepairStepReport,
   repairStart,
-} from '../../../store/contract/index.js';
-import type { BlobCatalog } from '../../../store/core/index.js';
-import type { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
-import type { ClusterValues } from './cluster-values.js';
+} from '../../../store/contract/index.ts';
+import type { BlobCatalog } from '../../../store/core/index.ts';
+import type { ClusterFragmentHosts } from './cluster-fragment-hosts.ts';
+import type { ClusterValues } from './cluster-values.ts';
 
 export interface ValueRepairDeps extends Timing {
   readonly catalog: BlobCatalog;

@@ -17,8 +17,8 @@ import {
   type LocatedValue,
   type Manifest,
   type PlaceZones,
-} from '../../../storage/blob/index.js';
-import type { FragmentName } from '../../../storage/device/index.js';
+} from '../../../storage/blob/index.ts';
+import type { FragmentName } from '../../../storage/device/index.ts';
 
 /** Fragments of one stripe on one node. */
 export interface HeldFragments extends FragmentCopy {

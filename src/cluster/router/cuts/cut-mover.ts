@@ -10,7 +10,7 @@
  *
  * Only step 4 changes what a reader uses. After a failure it keeps its cut, and ends with the node.
  */
-import { isInRange, nameOf } from '../../../protocols/transaction/index.js';
+import { isInRange, nameOf } from '../../../protocols/transaction/index.ts';
 import {
   inParallel,
   isLeaderLost,
@@ -21,21 +21,21 @@ import {
   SerialQueue,
   ShortLivedMap,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
 import {
   BlobReference,
   belongsToData,
   type StoreEntry,
   transactionKeysStart,
-} from '../../../storage/state/index.js';
-import type { Cut, RemoteClock, ShardCut } from '../../../store/contract/index.js';
-import { type ChangePage, commitsOf } from '../../../store/watch/index.js';
-import { cutUnavailable } from '../reads/cut-errors.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
-import { LaterWrites } from './later-writes.js';
-import { MovableCut } from './movable-cut.js';
+} from '../../../storage/state/index.ts';
+import type { Cut, RemoteClock, ShardCut } from '../../../store/contract/index.ts';
+import { type ChangePage, commitsOf } from '../../../store/watch/index.ts';
+import { cutUnavailable } from '../reads/cut-errors.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
+import { LaterWrites } from './later-writes.ts';
+import { MovableCut } from './movable-cut.ts';
 
 export interface CutMoverDeps {
   readonly timers: Pick<Timers, 'every'>;

@@ -3,19 +3,19 @@
  * and a client asks a node to do that. A client's scan first tries without a pause.
  */
 
-import type { KeyShards } from '../../../protocols/metadata/index.js';
-import { isLeaderLost, isThemisError, type KeyRange, must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { Cut, ShardService } from '../../../store/contract/index.js';
-import type { ScanMemory } from '../../../store/scans/index.js';
-import { cutUnavailable } from '../reads/cut-errors.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
-import type { RoutedShards } from '../routes/shard-route.js';
-import { type HeldShard, HeldVersion } from './held-shard.js';
-import { type HeldShards, pauseShards } from './paused-shards.js';
-import { ShardsCut } from './shards-cut.js';
-import { UnchangedRange, type UnchangedRangeDeps } from './unchanged-range.js';
+import type { KeyShards } from '../../../protocols/metadata/index.ts';
+import { isLeaderLost, isThemisError, type KeyRange, must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { Cut, ShardService } from '../../../store/contract/index.ts';
+import type { ScanMemory } from '../../../store/scans/index.ts';
+import { cutUnavailable } from '../reads/cut-errors.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
+import type { RoutedShards } from '../routes/shard-route.ts';
+import { type HeldShard, HeldVersion } from './held-shard.ts';
+import { type HeldShards, pauseShards } from './paused-shards.ts';
+import { ShardsCut } from './shards-cut.ts';
+import { UnchangedRange, type UnchangedRangeDeps } from './unchanged-range.ts';
 
 /** Where a router runs: in one process with all nodes, inside one node, or in a client. */
 export type RouterForm = 'embedded' | 'node' | 'client';

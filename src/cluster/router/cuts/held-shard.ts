@@ -1,11 +1,11 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
 
-import { harmless, type KeyRange } from '../../../runtime/base/index.js';
-import type { SlicePace } from '../../../runtime/io/index.js';
-import type { StoreCursor } from '../../../storage/state/index.js';
-import type { PendingVersion, ReadPoint, ShardService } from '../../../store/contract/index.js';
-import { WaitingCursor } from '../../../store/scans/index.js';
-import type { LaterWrites } from './later-writes.js';
+import { harmless, type KeyRange } from '../../../runtime/base/index.ts';
+import type { SlicePace } from '../../../runtime/io/index.ts';
+import type { StoreCursor } from '../../../storage/state/index.ts';
+import type { PendingVersion, ReadPoint, ShardService } from '../../../store/contract/index.ts';
+import { WaitingCursor } from '../../../store/scans/index.ts';
+import type { LaterWrites } from './later-writes.ts';
 
 export interface HeldShard {
   readonly service: ShardService;

@@ -11,9 +11,9 @@ import {
   keyOf,
   MergedCursor,
   nameOf,
-} from '../../../protocols/transaction/index.js';
-import { type KeyRange, lowerBound, ThemisError } from '../../../runtime/base/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { type KeyRange, lowerBound, ThemisError } from '../../../runtime/base/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
 import {
   BlobReference,
   expiredBy,
@@ -21,8 +21,8 @@ import {
   omittedValue,
   type StoreCursor,
   type StoreEntry,
-} from '../../../storage/state/index.js';
-import { ListCursor } from '../../../store/scans/index.js';
+} from '../../../storage/state/index.ts';
+import { ListCursor } from '../../../store/scans/index.ts';
 
 export class LaterWrites {
   /** Null for a deletion. */

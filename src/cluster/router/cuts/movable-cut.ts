@@ -2,25 +2,25 @@
  * A client's cut, which can continue at other nodes. It then reads a later cut, and overlays the
  * entries that it has saved for all keys written in between. cut-mover.ts finds those keys.
  */
-import { keyOf, nameOf } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
+import { keyOf, nameOf } from '../../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
 import {
   compareBytes,
   harmless,
   inParallel,
   must,
   SerialQueue,
-} from '../../../runtime/base/index.js';
+} from '../../../runtime/base/index.ts';
 import {
   asInternal,
   type StoreCursor,
   type StoreEntry,
   skipByReading,
   skipOf,
-} from '../../../storage/state/index.js';
-import type { Cut, ShardCut } from '../../../store/contract/index.js';
-import { scanLost, snapshotClosed } from '../reads/cut-errors.js';
-import type { LaterWrites } from './later-writes.js';
+} from '../../../storage/state/index.ts';
+import type { Cut, ShardCut } from '../../../store/contract/index.ts';
+import { scanLost, snapshotClosed } from '../reads/cut-errors.ts';
+import type { LaterWrites } from './later-writes.ts';
 
 /** Gets a key's name and its entry, if it has one. The entry may be a view of a whole page. */
 export type SaveEntry = (name: string, entry: StoreEntry | undefined) => Promise<void>;

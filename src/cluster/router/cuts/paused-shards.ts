@@ -13,14 +13,14 @@
  * Reads are sent with 2, so a cut costs two round trips between nodes, and another one with 3.
  */
 
-import { committedWrites, recordKeys } from '../../../protocols/transaction/index.js';
-import { harmless, type KeyRange } from '../../../runtime/base/index.js';
-import type { Clock, SlicePace } from '../../../runtime/io/index.js';
-import { pagesOf, type StoreCursor, type StoreEntry } from '../../../storage/state/index.js';
-import { committing, type PausedShard, type ShardService } from '../../../store/contract/index.js';
-import { WaitingCursor } from '../../../store/scans/index.js';
-import { type HeldShard, pointAt } from './held-shard.js';
-import { LaterWrites } from './later-writes.js';
+import { committedWrites, recordKeys } from '../../../protocols/transaction/index.ts';
+import { harmless, type KeyRange } from '../../../runtime/base/index.ts';
+import type { Clock, SlicePace } from '../../../runtime/io/index.ts';
+import { pagesOf, type StoreCursor, type StoreEntry } from '../../../storage/state/index.ts';
+import { committing, type PausedShard, type ShardService } from '../../../store/contract/index.ts';
+import { WaitingCursor } from '../../../store/scans/index.ts';
+import { type HeldShard, pointAt } from './held-shard.ts';
+import { LaterWrites } from './later-writes.ts';
 
 /** Records of transactions that are read at once. */
 const recordsAtOnce = 1_000;

@@ -4,13 +4,13 @@
  * released it, and its reads and cursors have ended.
  */
 
-import { assert, harmless, type KeyRange, must, Waiters } from '../../../runtime/base/index.js';
-import type { SlicePace } from '../../../runtime/io/index.js';
-import { type StoreCursor, skipOf } from '../../../storage/state/index.js';
-import type { Cut, ShardCut } from '../../../store/contract/index.js';
-import { cutUnavailable } from '../reads/cut-errors.js';
-import { readInParts } from '../reads/read-in-parts.js';
-import type { CutTaker } from './cut-taker.js';
+import { assert, harmless, type KeyRange, must, Waiters } from '../../../runtime/base/index.ts';
+import type { SlicePace } from '../../../runtime/io/index.ts';
+import { type StoreCursor, skipOf } from '../../../storage/state/index.ts';
+import type { Cut, ShardCut } from '../../../store/contract/index.ts';
+import { cutUnavailable } from '../reads/cut-errors.ts';
+import { readInParts } from '../reads/read-in-parts.ts';
+import type { CutTaker } from './cut-taker.ts';
 
 /** Called unless the first attempt succeeds at once. Its result is called when the attempts end. */
 type CutPending = () => (isTaken: boolean) => void;

@@ -1,15 +1,15 @@
 /** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
 
-import { isLeaderLost, type KeyRange, must, ShortLivedMap } from '../../../runtime/base/index.js';
-import { type StoreCursor, skipOf } from '../../../storage/state/index.js';
-import type { Cut } from '../../../store/contract/index.js';
-import { scanLost, snapshotClosed } from '../reads/cut-errors.js';
-import { ScanPoints } from '../reads/leader-round.js';
-import type { ReadDeadlines } from '../reads/read-deadlines.js';
-import type { WitnessedReads } from '../reads/witnessed-reads.js';
-import { CutMover, type CutMoverDeps } from './cut-mover.js';
-import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
-import { RetriedCut } from './retried-cut.js';
+import { isLeaderLost, type KeyRange, must, ShortLivedMap } from '../../../runtime/base/index.ts';
+import { type StoreCursor, skipOf } from '../../../storage/state/index.ts';
+import type { Cut } from '../../../store/contract/index.ts';
+import { scanLost, snapshotClosed } from '../reads/cut-errors.ts';
+import { ScanPoints } from '../reads/leader-round.ts';
+import type { ReadDeadlines } from '../reads/read-deadlines.ts';
+import type { WitnessedReads } from '../reads/witnessed-reads.ts';
+import { CutMover, type CutMoverDeps } from './cut-mover.ts';
+import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.ts';
+import { RetriedCut } from './retried-cut.ts';
 
 /** A count gets so many keys with its first answer, so that a short one takes one round trip. */
 const firstCountedEntries = 64;

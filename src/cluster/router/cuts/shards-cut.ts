@@ -2,15 +2,15 @@
  * A cut that this process reads at the shards' leaders, with the slot map under which it was taken.
  */
 
-import type { KeyShards } from '../../../protocols/metadata/index.js';
-import { type KeyRange, must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { inSlices, type SlicePace } from '../../../runtime/io/index.js';
-import type { StoreCursor } from '../../../storage/state/index.js';
-import type { Cut, ShardCut } from '../../../store/contract/index.js';
-import { BoundedMerge, type ScanMemory } from '../../../store/scans/index.js';
-import type { HeldShard } from './held-shard.js';
-import type { HeldShards } from './paused-shards.js';
+import type { KeyShards } from '../../../protocols/metadata/index.ts';
+import { type KeyRange, must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { inSlices, type SlicePace } from '../../../runtime/io/index.ts';
+import type { StoreCursor } from '../../../storage/state/index.ts';
+import type { Cut, ShardCut } from '../../../store/contract/index.ts';
+import { BoundedMerge, type ScanMemory } from '../../../store/scans/index.ts';
+import type { HeldShard } from './held-shard.ts';
+import type { HeldShards } from './paused-shards.ts';
 
 export class ShardsCut implements Cut {
   readonly taken: Promise<void> | null;

@@ -1,10 +1,10 @@
 /** The cut of a scan that pauses no shard, and takes one round trip: see leader-round.ts. */
 
-import { likelyShare } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { assert, harmless, must, ThemisError } from '../../../runtime/base/index.js';
-import { queueMicrotask } from '../../../runtime/io/index.js';
-import type { StoreCursor } from '../../../storage/state/index.js';
+import { likelyShare } from '../../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { assert, harmless, must, ThemisError } from '../../../runtime/base/index.ts';
+import { queueMicrotask } from '../../../runtime/io/index.ts';
+import type { StoreCursor } from '../../../storage/state/index.ts';
 import {
   type Cut,
   closeRange,
@@ -12,16 +12,16 @@ import {
   type OpenedRanges,
   type ShardCut,
   type ShardService,
-} from '../../../store/contract/index.js';
-import { WaitingCursor } from '../../../store/scans/index.js';
+} from '../../../store/contract/index.ts';
+import { WaitingCursor } from '../../../store/scans/index.ts';
 import {
   type AnswerOfNode,
   askLeaders,
   leaderAt,
   type ScanPoints,
   type ShardsOfNode,
-} from '../reads/leader-round.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
+} from '../reads/leader-round.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
 
 export interface UnchangedRangeDeps {
   readonly range: KeyRange;

@@ -1,5 +1,5 @@
 /** The errors of scans and snapshots. They advise a retry, and do not name leaders. */
-import { invalid, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { invalid, messageOf, ThemisError } from '../../../runtime/base/index.ts';
 
 export function cutUnavailable(cause?: unknown): ThemisError {
   const why = cause === undefined ? '' : ` ${messageOf(cause)}`;

@@ -8,7 +8,7 @@
  * The same call asks the node as a witness of the other shards.
  */
 
-import type { TrackedPoint } from '../../../protocols/transaction/index.js';
+import type { TrackedPoint } from '../../../protocols/transaction/index.ts';
 import {
   closingError,
   harmless,
@@ -16,16 +16,16 @@ import {
   probe,
   SkippedTries,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import type {
   RangeLeader,
   RangeLeaders,
   RangesRequest,
   ShardService,
-} from '../../../store/contract/index.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
-import { type LeaderCheck, Question, type WitnessedReads } from './witnessed-reads.js';
+} from '../../../store/contract/index.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
+import { type LeaderCheck, Question, type WitnessedReads } from './witnessed-reads.ts';
 
 /** The state that a client keeps between its scans. Those that skip their try pause the shards. */
 export class ScanPoints extends SkippedTries {

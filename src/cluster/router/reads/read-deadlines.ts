@@ -5,12 +5,12 @@
  * when one has been silent for longer than an election. A read that a write overtakes fails.
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { RunDeadline, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
-import type { Latch, OrderedWrites } from '../../../store/writes/index.js';
-import { cutOvertaken } from './cut-errors.js';
-import type { SilentShards } from './silent-shards.js';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { RunDeadline, type TimerHandle, type Timers } from '../../../runtime/io/index.ts';
+import type { Latch, OrderedWrites } from '../../../store/writes/index.ts';
+import { cutOvertaken } from './cut-errors.ts';
+import type { SilentShards } from './silent-shards.ts';
 
 /** The shards are probed after this many milliseconds. */
 const lateMs = 250;

@@ -1,5 +1,5 @@
 /** Splits a read of many keys, so that it blocks no node's event loop for long. */
-import { limits } from '../../../runtime/config/index.js';
+import { limits } from '../../../runtime/config/index.ts';
 
 /** Reads one part after the other. */
 export function readInParts<Value>(

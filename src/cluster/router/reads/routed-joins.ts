@@ -9,19 +9,19 @@
  * time of the entries.
  */
 
-import { likelyShare } from '../../../protocols/transaction/index.js';
-import { compareKeys, isLeaderLost, isThemisError, must } from '../../../runtime/base/index.js';
+import { likelyShare } from '../../../protocols/transaction/index.ts';
+import { compareKeys, isLeaderLost, isThemisError, must } from '../../../runtime/base/index.ts';
 import {
   type EntryVisitor,
   type JoinedEntry,
   type JoinQuery,
   recordKeyOf,
   stampedRecord,
-} from '../../../storage/state/index.js';
-import type { JoinedRanges } from '../../../store/contract/index.js';
-import { JoinTries } from '../../../store/scans/index.js';
-import type { RoutedShards } from '../routes/shard-route.js';
-import { askLeaders, type ScanPoints } from './leader-round.js';
+} from '../../../storage/state/index.ts';
+import type { JoinedRanges } from '../../../store/contract/index.ts';
+import { JoinTries } from '../../../store/scans/index.ts';
+import type { RoutedShards } from '../routes/shard-route.ts';
+import { askLeaders, type ScanPoints } from './leader-round.ts';
 
 export interface RoutedJoinsDeps extends RoutedShards {
   readonly scans: ScanPoints;

@@ -1,9 +1,9 @@
 /** Distinguishes a read that waits for a lost shard from a read that is slow at all shards. */
 
-import { harmless, type KeyRange } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { runTimers, type Timers, within } from '../../../runtime/io/index.js';
-import type { RoutedShards } from '../routes/shard-route.js';
+import { harmless, type KeyRange } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { runTimers, type Timers, within } from '../../../runtime/io/index.ts';
+import type { RoutedShards } from '../routes/shard-route.ts';
 
 type SilentShardsDeps = Pick<RoutedShards, 'keyShards' | 'leaderOf'>;
 

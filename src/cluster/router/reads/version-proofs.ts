@@ -5,10 +5,10 @@
  * cut off either refuses or has data that is new enough.
  */
 
-import { harmless } from '../../../runtime/base/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { ReadPoint } from '../../../store/contract/index.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { ReadPoint } from '../../../store/contract/index.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
 
 /** The leader's committed version, and when it was requested. */
 interface Proof {

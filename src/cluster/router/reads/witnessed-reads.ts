@@ -9,11 +9,11 @@
  * before the leader qualify. So no read waits for a follower that has not just been fast.
  */
 
-import { closingError, harmless, probe } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers, Timing } from '../../../runtime/io/index.js';
-import type { LeaderClaim, ShardService, WitnessAnswer } from '../../../store/contract/index.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
+import { closingError, harmless, probe } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers, Timing } from '../../../runtime/io/index.ts';
+import type { LeaderClaim, ShardService, WitnessAnswer } from '../../../store/contract/index.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
 
 /** The proof of leadership for one read of one shard. The read ends it by one of the methods. */
 export interface LeaderCheck {

@@ -1,8 +1,8 @@
 /** Repeatable calls that wait for remote leaders. They are rejected when another node leads. */
-import { assert, harmless, ShortLivedSet } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import { notLeader, type ShardService } from '../../../store/contract/index.js';
+import { assert, harmless, ShortLivedSet } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import { notLeader, type ShardService } from '../../../store/contract/index.ts';
 
 export interface AwaitedAnswer<T> {
   readonly service: ShardService;

@@ -5,12 +5,12 @@
  * Invariants: each number of a session is sent once. A command is sent again only when its last
  * send is known to have written nothing, and never will.
  */
-import { shownVersion } from '../../../protocols/metadata/index.js';
+import { shownVersion } from '../../../protocols/metadata/index.ts';
 import {
   receiptKey,
   TransactionPermits,
   versionLost,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 import {
   closingError,
   errorCodes,
@@ -18,12 +18,12 @@ import {
   isThemisError,
   probe,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Timers, within } from '../../../runtime/io/index.js';
-import { Runs } from '../../../storage/state/index.js';
-import type { LeaderOutcome, ShardCommand, ShardService } from '../../../store/contract/index.js';
-import { changesIn, commandsIn } from '../../../store/watch/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Timers, within } from '../../../runtime/io/index.ts';
+import { Runs } from '../../../storage/state/index.ts';
+import type { LeaderOutcome, ShardCommand, ShardService } from '../../../store/contract/index.ts';
+import { changesIn, commandsIn } from '../../../store/watch/index.ts';
 import {
   type BeforeSend,
   type CommandOutcome,
@@ -31,8 +31,8 @@ import {
   loggedSums,
   sumsLost,
   writesOf,
-} from '../../../store/writes/index.js';
-import type { ShardLeader } from './shard-leader.js';
+} from '../../../store/writes/index.ts';
+import type { ShardLeader } from './shard-leader.ts';
 
 interface SenderOptions {
   readonly timers: Timers;

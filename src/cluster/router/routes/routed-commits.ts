@@ -1,15 +1,15 @@
 /** The part of a shard in transactions over several, at whichever node leads it. */
 
-import { groupOf } from '../../../protocols/metadata/index.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
 import {
   type ShardCommits,
   type UnfinishedTransactions,
   unfinishedOver,
-} from '../../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
-import type { ShardService } from '../../../store/contract/index.js';
-import type { ShardLeader } from './shard-leader.js';
+} from '../../../protocols/transaction/index.ts';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import type { Timers } from '../../../runtime/io/index.ts';
+import type { ShardService } from '../../../store/contract/index.ts';
+import type { ShardLeader } from './shard-leader.ts';
 
 export function unfinishedAt(
   leaders: () => Promise<readonly ShardLeader[]>,

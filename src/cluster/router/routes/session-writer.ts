@@ -9,8 +9,8 @@
  * the same way which writes were made; the rest stay here until `leave`.
  */
 
-import type { LoadLimit } from '../../../network/resilience/index.js';
-import { nameOf, readCommand, writeCommand } from '../../../protocols/transaction/index.js';
+import type { LoadLimit } from '../../../network/resilience/index.ts';
+import { nameOf, readCommand, writeCommand } from '../../../protocols/transaction/index.ts';
 import {
   assert,
   closingError,
@@ -21,16 +21,16 @@ import {
   probe,
   ThemisError,
   Waiters,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { asInternal } from '../../../storage/state/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { asInternal } from '../../../storage/state/index.ts';
 import {
   lostBeforeWrite,
   type ShardService,
   type WriteSessionPosition,
-} from '../../../store/contract/index.js';
-import { checkedBytes, copyOf, type WriteOperation } from '../../../store/writes/index.js';
-import type { ShardLeader } from './shard-leader.js';
+} from '../../../store/contract/index.ts';
+import { checkedBytes, copyOf, type WriteOperation } from '../../../store/writes/index.ts';
+import type { ShardLeader } from './shard-leader.ts';
 
 /**
  * A class, because V8 pretenures object literals once many have survived a stall. Answered writes

@@ -15,8 +15,8 @@ import {
   type CallPolicy,
   type LoadLimit,
   SilenceWatch,
-} from '../../../network/resilience/index.js';
-import { groupOf, shardTitle } from '../../../protocols/metadata/index.js';
+} from '../../../network/resilience/index.ts';
+import { groupOf, shardTitle } from '../../../protocols/metadata/index.ts';
 import {
   assert,
   closingError,
@@ -24,17 +24,17 @@ import {
   isLeaderLost,
   isThemisError,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   EventLoopRef,
   keepAlivePause,
   pause,
   RunDeadline,
   type Runtime,
-} from '../../../runtime/io/index.js';
-import { foreignCause, type ShardService } from '../../../store/contract/index.js';
-import { type AwaitedAnswer, AwaitedAnswers } from './awaited-answers.js';
+} from '../../../runtime/io/index.ts';
+import { foreignCause, type ShardService } from '../../../store/contract/index.ts';
+import { type AwaitedAnswer, AwaitedAnswers } from './awaited-answers.ts';
 
 export interface ShardLeaderDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly group: number;

@@ -1,14 +1,14 @@
 /** A router's route to one shard: calls to its leader, ordered writes, commits. */
 
-import type { KeyShards } from '../../../protocols/metadata/index.js';
-import type { ShardCommits } from '../../../protocols/transaction/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ShardService } from '../../../store/contract/index.js';
-import { CommandSender } from './command-sender.js';
-import { routedCommits } from './routed-commits.js';
-import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
-import { ShardLeader, type ShardLeaderDeps } from './shard-leader.js';
-import { TransactionWrites } from './transaction-writes.js';
+import type { KeyShards } from '../../../protocols/metadata/index.ts';
+import type { ShardCommits } from '../../../protocols/transaction/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ShardService } from '../../../store/contract/index.ts';
+import { CommandSender } from './command-sender.ts';
+import { routedCommits } from './routed-commits.ts';
+import { SessionWriter, type SessionWriterDeps } from './session-writer.ts';
+import { ShardLeader, type ShardLeaderDeps } from './shard-leader.ts';
+import { TransactionWrites } from './transaction-writes.ts';
 
 export interface Route {
   readonly leader: ShardLeader;

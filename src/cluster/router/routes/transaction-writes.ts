@@ -4,10 +4,10 @@
  * number at the next leader shows whether it was written.
  */
 
-import type { WriteCheck } from '../../../protocols/transaction/index.js';
-import { assert, errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ShardLeader } from './shard-leader.js';
+import type { WriteCheck } from '../../../protocols/transaction/index.ts';
+import { assert, errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ShardLeader } from './shard-leader.ts';
 
 /**
  * The commits of one ballot. Each ballot has its own session, so the highest number that the next

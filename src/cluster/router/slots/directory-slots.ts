@@ -1,7 +1,7 @@
 /** The slot map, read from the leader of the metadata shard. */
-import { readSlots, type SlotMap } from '../../../protocols/metadata/index.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
-import type { SlotSource } from './followed-slots.js';
+import { readSlots, type SlotMap } from '../../../protocols/metadata/index.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
+import type { SlotSource } from './followed-slots.ts';
 
 /** Invariants: the version of the map never falls; concurrent refreshes share one read. */
 export class DirectorySlots implements SlotSource {

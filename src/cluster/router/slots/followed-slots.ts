@@ -6,19 +6,19 @@
  *   2  from one tick on all calls use the new map, starting with those writes, in their order
  */
 
-import type { CallPolicy } from '../../../network/resilience/index.js';
-import type { SlotMap } from '../../../protocols/metadata/index.js';
+import type { CallPolicy } from '../../../network/resilience/index.ts';
+import type { SlotMap } from '../../../protocols/metadata/index.ts';
 import {
   assert,
   harmless,
   isThemisError,
   probe,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { keepAlivePause, RunDeadline, type Runtime, within } from '../../../runtime/io/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
-import type { LeftWrite, SessionWriter } from '../routes/session-writer.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { keepAlivePause, RunDeadline, type Runtime, within } from '../../../runtime/io/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
+import type { LeftWrite, SessionWriter } from '../routes/session-writer.ts';
 
 export interface SlotSource {
   readonly slots: SlotMap;

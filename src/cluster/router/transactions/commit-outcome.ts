@@ -12,24 +12,24 @@ import {
   receiptKey,
   type TrackedPoint,
   versionLost,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 import {
   harmless,
   isThemisError,
   must,
   probe,
   type ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import { Runs } from '../../../storage/state/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import { Runs } from '../../../storage/state/index.ts';
 import type {
   NodeCoordinator,
   ShardService,
   TransactionCommit,
-} from '../../../store/contract/index.js';
-import type { Route } from '../routes/shard-route.js';
-import { notWritten } from '../routes/transaction-writes.js';
+} from '../../../store/contract/index.ts';
+import type { Route } from '../routes/shard-route.ts';
+import { notWritten } from '../routes/transaction-writes.ts';
 
 /** How long a client asks a node that is gone: long enough to try a relay, too. */
 const askMs = 2 * limits.relayAfterMs;

@@ -14,19 +14,19 @@ import {
   type WriteCheck,
   weightOf,
   withDeadlines,
-} from '../../../protocols/transaction/index.js';
-import { harmless, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type CallMeter, kinds, untimed } from '../../../runtime/slo/index.js';
-import { isReserved, isUserWrite } from '../../../storage/state/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { harmless, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type CallMeter, kinds, untimed } from '../../../runtime/slo/index.ts';
+import { isReserved, isUserWrite } from '../../../storage/state/index.ts';
 import {
   notLeader,
   type ShardService,
   type TransactionCommit,
-} from '../../../store/contract/index.js';
-import { throttledBytes, type WriteLimits } from '../../../store/writes/index.js';
-import type { Route } from '../routes/shard-route.js';
-import { commitAtOneLeader, type NodeCommitDeps, type NumberedPart } from './one-round-commit.js';
+} from '../../../store/contract/index.ts';
+import { throttledBytes, type WriteLimits } from '../../../store/writes/index.ts';
+import type { Route } from '../routes/shard-route.ts';
+import { commitAtOneLeader, type NodeCommitDeps, type NumberedPart } from './one-round-commit.ts';
 
 type RouteTo = (shard: number) => Route;
 

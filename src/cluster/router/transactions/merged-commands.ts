@@ -13,10 +13,10 @@ import {
   nameOf,
   type Reads,
   type Transactions,
-} from '../../../protocols/transaction/index.js';
-import { codeOf, Deferred, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Clock, type Timers, within } from '../../../runtime/io/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { codeOf, Deferred, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Clock, type Timers, within } from '../../../runtime/io/index.ts';
 import {
   type CommandOutcome,
   isAddition,
@@ -25,7 +25,7 @@ import {
   stepBytes,
   transactCommand,
   transactCommands,
-} from '../../../store/writes/index.js';
+} from '../../../store/writes/index.ts';
 
 interface WaitingCommand {
   readonly command: StoreCommand;

@@ -19,16 +19,16 @@ import {
   type StagingShard,
   type TransactionShard,
   unchangedCheck,
-} from '../../../protocols/transaction/index.js';
-import { must, probe, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { must, probe, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Timers } from '../../../runtime/io/index.ts';
 import {
   notLeader,
   type ShardService,
   type TransactionCommit,
-} from '../../../store/contract/index.js';
-import type { Route } from '../routes/shard-route.js';
+} from '../../../store/contract/index.ts';
+import type { Route } from '../routes/shard-route.ts';
 
 export interface NodeCommitDeps {
   readonly routeTo: (shard: number) => Route;

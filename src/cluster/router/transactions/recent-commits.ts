@@ -1,9 +1,9 @@
 /**
  * The outcomes of a node's latest commits, for clients that lost the answer with their connection.
  */
-import { evictOldest, ThemisError } from '../../../runtime/base/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { CommitOutcome } from '../../../store/contract/index.js';
+import { evictOldest, ThemisError } from '../../../runtime/base/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { CommitOutcome } from '../../../store/contract/index.ts';
 
 type CommitAttemptResult = Promise<ThemisError | null>;
 

@@ -5,25 +5,25 @@ import type {
   PinnedShard,
   RemoteShards,
   TrackedPoint,
-} from '../../../protocols/transaction/index.js';
-import { harmless, isThemisError, must, type ThemisError } from '../../../runtime/base/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import { readBy } from '../../../storage/state/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { harmless, isThemisError, must, type ThemisError } from '../../../runtime/base/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import { readBy } from '../../../storage/state/index.ts';
 import type {
   NodeCoordinator,
   ShardService,
   TransactionCommit,
-} from '../../../store/contract/index.js';
-import { HeldVersion } from '../cuts/held-shard.js';
-import type { Route, RoutedShards } from '../routes/shard-route.js';
+} from '../../../store/contract/index.ts';
+import { HeldVersion } from '../cuts/held-shard.ts';
+import type { Route, RoutedShards } from '../routes/shard-route.ts';
 import {
   askedOutcome,
   askedVersion,
   isUnknown,
   RecentPoints,
   withReceipt,
-} from './commit-outcome.js';
-import { unlessDone } from './coordinated-commit.js';
+} from './commit-outcome.ts';
+import { unlessDone } from './coordinated-commit.ts';
 
 export interface RemoteAttemptsDeps extends RoutedShards {
   readonly clock: Clock;

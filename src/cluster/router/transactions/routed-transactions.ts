@@ -12,15 +12,15 @@ import {
   type TransactionShards,
   type Transactions,
   versionedAttempts,
-} from '../../../protocols/transaction/index.js';
-import { must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Runtime } from '../../../runtime/io/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
-import type { RouterForm } from '../cuts/cut-taker.js';
-import { coordinateAt } from './coordinated-commit.js';
-import type { NodeCommitDeps } from './one-round-commit.js';
-import { type RemoteAttemptsDeps, routedLeaders } from './remote-attempts.js';
+} from '../../../protocols/transaction/index.ts';
+import { must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Runtime } from '../../../runtime/io/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
+import type { RouterForm } from '../cuts/cut-taker.ts';
+import { coordinateAt } from './coordinated-commit.ts';
+import type { NodeCommitDeps } from './one-round-commit.ts';
+import { type RemoteAttemptsDeps, routedLeaders } from './remote-attempts.ts';
 
 interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly form: RouterForm;

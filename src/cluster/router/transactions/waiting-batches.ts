@@ -3,7 +3,7 @@
  * the same shards that were queued behind it all that time get its error: otherwise each would wait
  * as long again.
  */
-import { isThemisError, type ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, type ThemisError } from '../../../runtime/base/index.ts';
 
 interface CrossShardBatch {
   /** From `called`. */

@@ -1,25 +1,25 @@
 /** Repairs and scrubs of a cluster's large values, step by step at the leaders of its shards. */
 
-import { groupOf } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
 import {
   type JobProgress,
   type RepairJob,
   RepairJobs,
   type RepairRequest,
-} from '../../../storage/blob/index.js';
-import { asInternal, BlobReference, blobOf } from '../../../storage/state/index.js';
+} from '../../../storage/blob/index.ts';
+import { asInternal, BlobReference, blobOf } from '../../../storage/state/index.ts';
 import {
   type RepairPosition,
   type RepairStep,
   type RepairStepReport,
   repairStart,
   type ShardService,
-} from '../../../store/contract/index.js';
-import { HeldVersion } from '../cuts/held-shard.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
+} from '../../../store/contract/index.ts';
+import { HeldVersion } from '../cuts/held-shard.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
 
 type RepairedShard = Pick<ShardLeader, 'group' | 'call'>;
 

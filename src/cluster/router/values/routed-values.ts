@@ -2,20 +2,20 @@
  * Writes and reads large values for a router. Their bytes go to a node, which distributes the
  * fragments; only the manifest is written to the shard.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { BlobDraft, ByteRange } from '../../../storage/blob/index.js';
-import { namingWrittenKey } from '../../../storage/blob/index.js';
-import { blobOf } from '../../../storage/state/index.js';
-import type { ShardService, ValueChunks } from '../../../store/contract/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { BlobDraft, ByteRange } from '../../../storage/blob/index.ts';
+import { namingWrittenKey } from '../../../storage/blob/index.ts';
+import { blobOf } from '../../../storage/state/index.ts';
+import type { ShardService, ValueChunks } from '../../../store/contract/index.ts';
 import {
   type BlobSink,
   orInline,
   type ValueStream,
   type WrittenValue,
-} from '../../../store/values/index.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
-import { SentStream } from './sent-stream.js';
+} from '../../../store/values/index.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
+import { SentStream } from './sent-stream.ts';
 
 /** Nodes that are asked for the next bytes of a value before a read fails. */
 const attemptsMax = 10;

@@ -3,10 +3,10 @@
  * are durable, so that it can be repeated at the next leader.
  */
 
-import { assert, harmless, ThemisError, Waiters } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type BlobDraft, lengthOf } from '../../../storage/blob/index.js';
-import { orInline, type ValueStream, type WrittenValue } from '../../../store/values/index.js';
+import { assert, harmless, ThemisError, Waiters } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type BlobDraft, lengthOf } from '../../../storage/blob/index.ts';
+import { orInline, type ValueStream, type WrittenValue } from '../../../store/values/index.ts';
 
 export interface SentStreamDeps {
   /** Writes a part at the leader, with retries. `begun`: the manifest of the earlier parts. */

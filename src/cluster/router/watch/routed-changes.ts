@@ -1,10 +1,10 @@
 /** The logs of a router's shards for watches, read at their leaders. */
 
-import { generationOf, groupOf, storeIdOf } from '../../../protocols/metadata/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { harmless, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import type { Runtime, TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { ShardCut } from '../../../store/contract/index.js';
+import { generationOf, groupOf, storeIdOf } from '../../../protocols/metadata/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { harmless, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import type { Runtime, TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import type { ShardCut } from '../../../store/contract/index.ts';
 import type {
   ChangeFeed,
   ChangePage,
@@ -13,11 +13,11 @@ import type {
   Versions,
   WatchedLogs,
   WatchStart,
-} from '../../../store/watch/index.js';
-import type { RoutedCuts } from '../cuts/routed-cuts.js';
-import type { ShardLeader } from '../routes/shard-leader.js';
-import type { RoutedShards } from '../routes/shard-route.js';
-import { WatchStarts, type WatchStartsDeps } from './watch-starts.js';
+} from '../../../store/watch/index.ts';
+import type { RoutedCuts } from '../cuts/routed-cuts.ts';
+import type { ShardLeader } from '../routes/shard-leader.ts';
+import type { RoutedShards } from '../routes/shard-route.ts';
+import { WatchStarts, type WatchStartsDeps } from './watch-starts.ts';
 
 export interface RoutedChangesDeps extends RoutedShards, Omit<WatchStartsDeps, 'newestAt'> {
   readonly clusterId: string;

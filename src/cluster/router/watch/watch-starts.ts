@@ -4,18 +4,18 @@
  * and the watch would miss that write.
  */
 
-import type { KeyShards } from '../../../protocols/metadata/index.js';
-import { groupOf, type SlotMap } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import type { KeyShards } from '../../../protocols/metadata/index.ts';
+import { groupOf, type SlotMap } from '../../../protocols/metadata/index.ts';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
 import {
   queueMicrotask,
   RunDeadline,
   type Timers,
   throughOutages,
-} from '../../../runtime/io/index.js';
-import type { Versions } from '../../../store/watch/index.js';
-import type { Latch, OrderedWrites } from '../../../store/writes/index.js';
-import type { FollowedSlots } from '../slots/followed-slots.js';
+} from '../../../runtime/io/index.ts';
+import type { Versions } from '../../../store/watch/index.ts';
+import type { Latch, OrderedWrites } from '../../../store/writes/index.ts';
+import type { FollowedSlots } from '../slots/followed-slots.ts';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;

@@ -1,6 +1,6 @@
 /** Detects the protocol of a connection from its first bytes. */
-import type { ByteSocket } from '../../../runtime/io/index.js';
-import { greeting } from './records.js';
+import type { ByteSocket } from '../../../runtime/io/index.ts';
+import { greeting } from './records.ts';
 
 /** The first bytes of every HTTP/2 client (RFC 9113, 3.4). */
 const http2Preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');

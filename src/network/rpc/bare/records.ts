@@ -7,11 +7,11 @@
  * The server answers each `open` with exactly one `status`; the client may then open the next call.
  */
 
-import { malformed, messageOf, type ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
-import { partHeadBytes, writePartHead } from '../bytes-message.js';
-import type { CallHeaders, CallStatus } from '../server-stream.js';
+import { malformed, messageOf, type ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ByteSocket, Timers } from '../../../runtime/io/index.ts';
+import { partHeadBytes, writePartHead } from '../bytes-message.ts';
+import type { CallHeaders, CallStatus } from '../server-stream.ts';
 
 /** The protocol's name in TLS negotiation (ALPN). */
 export const bareProtocol = 'themis/1';

@@ -5,17 +5,17 @@
  * Invariant: a call that the server cannot have begun fails with THEMIS_UNAVAILABLE, and a call
  * that was sent completely fails with THEMIS_OUTCOME_UNKNOWN.
  */
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type FramePort,
   noListener,
   RunDeadline,
   type TimerHandle,
   type Timers,
-} from '../../../runtime/io/index.js';
-import { decodeBytesMessage } from '../bytes-message.js';
-import type { CallHeaders } from '../server-stream.js';
+} from '../../../runtime/io/index.ts';
+import { decodeBytesMessage } from '../bytes-message.ts';
+import type { CallHeaders } from '../server-stream.ts';
 
 /** The side of a ClientConnection that its call uses. */
 interface CallCarrier {

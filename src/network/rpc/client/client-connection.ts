@@ -1,12 +1,12 @@
 /** The client's end of a `themis/1` connection. While idle, it does not keep the process alive. */
-import { malformed, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { malformed, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type ByteSocket,
   encryptedBytesRead,
   RunDeadline,
   type Timers,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import {
   checkLength,
   headersBody,
@@ -15,10 +15,10 @@ import {
   RecordWriter,
   recordKinds,
   statusOfBody,
-} from '../bare/records.js';
-import { errorOf } from '../error-status.js';
-import { statusCodes } from '../status-codes.js';
-import { type ClientCall, silentFor } from './client-call.js';
+} from '../bare/records.ts';
+import { errorOf } from '../error-status.ts';
+import { statusCodes } from '../status-codes.ts';
+import { type ClientCall, silentFor } from './client-call.ts';
 
 export interface ConnectionOwner {
   /** The connection is established, or its call has ended. */

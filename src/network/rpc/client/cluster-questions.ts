@@ -1,14 +1,14 @@
 /** Queries that tools send to the nodes of a cluster. */
 
-import { type NodeRecord, SlotMap, type Welcome } from '../../../protocols/metadata/index.js';
-import { errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { retrying } from '../../../runtime/io/index.js';
-import { MetadataServiceDefinition, type Shard } from '../generated/themis/v1/metadata.js';
-import { ShardingServiceDefinition, type StatusResponse } from '../generated/themis/v1/sharding.js';
-import { nodeOf } from '../services/membership-messages.js';
-import type { RpcChannel } from './rpc-channel.js';
-import type { RpcClient } from './rpc-client.js';
+import { type NodeRecord, SlotMap, type Welcome } from '../../../protocols/metadata/index.ts';
+import { errorCodes, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { retrying } from '../../../runtime/io/index.ts';
+import { MetadataServiceDefinition, type Shard } from '../generated/themis/v1/metadata.ts';
+import { ShardingServiceDefinition, type StatusResponse } from '../generated/themis/v1/sharding.ts';
+import { nodeOf } from '../services/membership-messages.ts';
+import type { RpcChannel } from './rpc-channel.ts';
+import type { RpcClient } from './rpc-client.ts';
 
 const inTime = { timeoutMs: limits.metadataCallMs, followsLink: true };
 

@@ -4,15 +4,15 @@
  * Each step (TCP, TLS, greeting) has its own time limit, and shows how long a round trip takes.
  */
 import { TLSSocket } from 'node:tls';
-import { codeOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ByteSocket, TimerHandle, Timers } from '../../../runtime/io/index.js';
-import { readFirstBytes } from '../bare/first-bytes.js';
-import { bareProtocol, greeting } from '../bare/records.js';
-import type { ClientTls } from '../credentials.js';
-import { reasonOf, silentFor } from './client-call.js';
-import { ClientConnection, type ConnectionOwner } from './client-connection.js';
-import type { Dial } from './dial.js';
+import { codeOf, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ByteSocket, TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import { readFirstBytes } from '../bare/first-bytes.ts';
+import { bareProtocol, greeting } from '../bare/records.ts';
+import type { ClientTls } from '../credentials.ts';
+import { reasonOf, silentFor } from './client-call.ts';
+import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
+import type { Dial } from './dial.ts';
 
 export interface ConnectorOptions {
   /** host:port. */

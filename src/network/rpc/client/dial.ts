@@ -1,10 +1,10 @@
 /** Opens a socket to a node: plaintext, or TLS that offers `themis/1`. */
 import { connect, isIP, type LookupFunction } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { hostPortOf, must } from '../../../runtime/base/index.js';
-import { type ByteSocket, systemNames } from '../../../runtime/io/index.js';
-import { bareProtocol } from '../bare/records.js';
-import type { DialledTls } from '../credentials.js';
+import { hostPortOf, must } from '../../../runtime/base/index.ts';
+import { type ByteSocket, systemNames } from '../../../runtime/io/index.ts';
+import { bareProtocol } from '../bare/records.ts';
+import type { DialledTls } from '../credentials.ts';
 
 /** `tls`: null for plaintext. `avoided`: IP addresses of the host to try last, in this order. */
 export type Dial = (

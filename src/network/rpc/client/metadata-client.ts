@@ -6,12 +6,12 @@ import type {
   JoinRequest,
   MetadataCalls,
   NodeMembership,
-} from '../../../protocols/metadata/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { MetadataServiceDefinition } from '../generated/themis/v1/metadata.js';
-import { introduceMethod } from '../services/introduce-method.js';
-import { membershipOf } from '../services/membership-messages.js';
-import type { RpcChannel } from './rpc-channel.js';
+} from '../../../protocols/metadata/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { MetadataServiceDefinition } from '../generated/themis/v1/metadata.ts';
+import { introduceMethod } from '../services/introduce-method.ts';
+import { membershipOf } from '../services/membership-messages.ts';
+import type { RpcChannel } from './rpc-channel.ts';
 
 const service = MetadataServiceDefinition;
 const { methods } = service;

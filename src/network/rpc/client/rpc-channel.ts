@@ -3,18 +3,18 @@
  * the next calls. The peer's errors are thrown as ThemisError.
  */
 
-import { Waiters } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { FramePort } from '../../../runtime/io/index.js';
-import type { ClientTls } from '../credentials.js';
-import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
-import { timeoutText } from '../server/grpc-timeout.js';
-import type { ServiceDefinition } from '../server/method.js';
-import { relayedHeader, startHeader } from '../server-stream.js';
-import { ClientCall, unreadable } from './client-call.js';
-import type { ClientConnection } from './client-connection.js';
-import { Connector, type ConnectorOptions } from './connector.js';
-import type { Dial } from './dial.js';
+import { Waiters } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { FramePort } from '../../../runtime/io/index.ts';
+import type { ClientTls } from '../credentials.ts';
+import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.ts';
+import { timeoutText } from '../server/grpc-timeout.ts';
+import type { ServiceDefinition } from '../server/method.ts';
+import { relayedHeader, startHeader } from '../server-stream.ts';
+import { ClientCall, unreadable } from './client-call.ts';
+import type { ClientConnection } from './client-connection.ts';
+import { Connector, type ConnectorOptions } from './connector.ts';
+import type { Dial } from './dial.ts';
 
 export interface RpcChannelOptions extends ConnectorOptions {
   /** Returns a new object after certificates or revocations have changed; null for plaintext. */

@@ -1,9 +1,9 @@
 /** Makes channels to peers, with the certificates that all of them share. */
-import { limits } from '../../../runtime/config/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
-import { type Certificates, ClientTls } from '../credentials.js';
-import { type Dial, dial } from './dial.js';
-import { RpcChannel } from './rpc-channel.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Timers } from '../../../runtime/io/index.ts';
+import { type Certificates, ClientTls } from '../credentials.ts';
+import { type Dial, dial } from './dial.ts';
+import { RpcChannel } from './rpc-channel.ts';
 
 export interface RpcClientOptions {
   /** Null: plaintext. */

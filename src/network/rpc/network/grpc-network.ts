@@ -7,24 +7,24 @@
  * ends the old one. Its peers see the new certificate on those streams, and renew theirs in turn.
  */
 
-import type { NodeAddresses, NodeStart } from '../../../protocols/metadata/index.js';
-import { assert } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import type { NodeAddresses, NodeStart } from '../../../protocols/metadata/index.ts';
+import { assert } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import type {
   FramePort,
   Network,
   TimerHandle,
   Timers,
   Transport,
-} from '../../../runtime/io/index.js';
-import { decodeBytesMessage } from '../bytes-message.js';
-import { isCertificateRefused } from '../client/connector.js';
-import type { RpcChannel } from '../client/rpc-channel.js';
-import type { RpcClient } from '../client/rpc-client.js';
-import { ConsensusServiceDefinition as service } from '../generated/themis/v1/consensus.js';
-import { type Method, port } from '../server/method.js';
-import type { ServerCall } from '../server/server-call.js';
-import { startOf, startText } from '../services/node-start.js';
+} from '../../../runtime/io/index.ts';
+import { decodeBytesMessage } from '../bytes-message.ts';
+import { isCertificateRefused } from '../client/connector.ts';
+import type { RpcChannel } from '../client/rpc-channel.ts';
+import type { RpcClient } from '../client/rpc-client.ts';
+import { ConsensusServiceDefinition as service } from '../generated/themis/v1/consensus.ts';
+import { type Method, port } from '../server/method.ts';
+import type { ServerCall } from '../server/server-call.ts';
+import { startOf, startText } from '../services/node-start.ts';
 
 export interface GrpcNetworkOptions {
   readonly client: RpcClient;

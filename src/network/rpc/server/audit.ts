@@ -1,20 +1,20 @@
 /** Writes administrative calls to the audit log, and all calls that are refused for their role. */
 
-import { malformed } from '../../../runtime/base/index.js';
+import { malformed } from '../../../runtime/base/index.ts';
 import {
   type AuditLog,
   Confinement,
   identityIn,
   identityText,
   isAdministrative,
-} from '../../security/index.js';
-import type { SessionGuard } from '../../session/index.js';
-import { statusOf } from '../error-status.js';
-import { rightOf } from '../method-rights.js';
-import { peerText } from '../server-stream.js';
-import { statusCodes, statusNameOf } from '../status-codes.js';
-import type { Interceptor } from './call-runner.js';
-import type { ServerCall } from './server-call.js';
+} from '../../security/index.ts';
+import type { SessionGuard } from '../../session/index.ts';
+import { statusOf } from '../error-status.ts';
+import { rightOf } from '../method-rights.ts';
+import { peerText } from '../server-stream.ts';
+import { statusCodes, statusNameOf } from '../status-codes.ts';
+import type { Interceptor } from './call-runner.ts';
+import type { ServerCall } from './server-call.ts';
 
 export function auditing(log: AuditLog): Interceptor {
   return {

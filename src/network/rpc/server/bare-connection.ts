@@ -6,9 +6,9 @@
  *   and is disconnected.
  * - Records of a call that has ended are skipped unread.
  */
-import { malformed, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type ByteSocket, encryptedBytesRead } from '../../../runtime/io/index.js';
+import { malformed, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type ByteSocket, encryptedBytesRead } from '../../../runtime/io/index.ts';
 import {
   checkLength,
   greeting,
@@ -18,17 +18,17 @@ import {
   RecordWriter,
   recordKinds,
   statusBody,
-} from '../bare/records.js';
-import { statusOf } from '../error-status.js';
-import type { CallHeaders, ServerStream } from '../server-stream.js';
-import { overloaded } from './server-call.js';
+} from '../bare/records.ts';
+import { statusOf } from '../error-status.ts';
+import type { CallHeaders, ServerStream } from '../server-stream.ts';
+import { overloaded } from './server-call.ts';
 import {
   clientGone,
   cutOffSoon,
   type ServerConnection,
   type ServerConnectionDeps,
   unheard,
-} from './server-connection.js';
+} from './server-connection.ts';
 
 /** Silence is counted in calls of `look`, so that a pause of this process does not count. */
 const silentLooksMax = (2 * limits.callerIdleMs) / limits.rpcKeepaliveMs;

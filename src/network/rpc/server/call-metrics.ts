@@ -7,10 +7,10 @@ import {
   type Histogram,
   logLinearBounds,
   type MetricsArena,
-} from '../../../runtime/telemetry/index.js';
-import { statusCodes } from '../status-codes.js';
-import type { Interceptor } from './call-runner.js';
-import type { Method } from './method.js';
+} from '../../../runtime/telemetry/index.ts';
+import { statusCodes } from '../status-codes.ts';
+import type { Interceptor } from './call-runner.ts';
+import type { Method } from './method.ts';
 
 interface MethodMetrics {
   readonly started: Counter;

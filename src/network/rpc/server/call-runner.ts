@@ -11,8 +11,8 @@ import {
   ThemisError,
   unpooled,
   Waiters,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type Clock,
   type FramePort,
@@ -20,13 +20,13 @@ import {
   type TimerHandle,
   type Timers,
   type Timing,
-} from '../../../runtime/io/index.js';
-import { decodeBytesMessage } from '../bytes-message.js';
-import { statusOf } from '../error-status.js';
-import type { CallStatus, ServerStream, ServerStreamListener } from '../server-stream.js';
-import { timeoutMsOf } from './grpc-timeout.js';
-import type { Method, MethodOf } from './method.js';
-import { ServerCall, type ServerCallDeps } from './server-call.js';
+} from '../../../runtime/io/index.ts';
+import { decodeBytesMessage } from '../bytes-message.ts';
+import { statusOf } from '../error-status.ts';
+import type { CallStatus, ServerStream, ServerStreamListener } from '../server-stream.ts';
+import { timeoutMsOf } from './grpc-timeout.ts';
+import type { Method, MethodOf } from './method.ts';
+import { ServerCall, type ServerCallDeps } from './server-call.ts';
 
 export interface Interceptor {
   /** Throws to refuse a call before anything was done for it. */

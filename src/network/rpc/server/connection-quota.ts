@@ -7,17 +7,17 @@
  * - Clients cannot use the capacity reserved for operators, nor operators that for nodes.
  * - An admitted connection is never evicted.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type ByteSocket,
   type ConnectionBounds,
   SilentSockets,
-} from '../../../runtime/io/index.js';
-import type { ClientShare } from '../../resilience/index.js';
-import { isAdministrative } from '../../security/index.js';
-import { rightOf } from '../method-rights.js';
-import { type CallerStanding, type CallHeaders, startHeader } from '../server-stream.js';
+} from '../../../runtime/io/index.ts';
+import type { ClientShare } from '../../resilience/index.ts';
+import { isAdministrative } from '../../security/index.ts';
+import { rightOf } from '../method-rights.ts';
+import { type CallerStanding, type CallHeaders, startHeader } from '../server-stream.ts';
 
 export class ConnectionQuota {
   readonly #bounds: ConnectionBounds;

@@ -1,11 +1,11 @@
 /** Reports calls that failed through a server fault or were denied access, with a rate limit. */
-import { isThemisError, messageOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { CallFailure } from '../../frames/index.js';
-import { peerText } from '../server-stream.js';
-import { statusCodes } from '../status-codes.js';
-import type { Interceptor } from './call-runner.js';
+import { isThemisError, messageOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { CallFailure } from '../../frames/index.ts';
+import { peerText } from '../server-stream.ts';
+import { statusCodes } from '../status-codes.ts';
+import type { Interceptor } from './call-runner.ts';
 
 /** Other failures are caused by the client, or are for the client to handle. */
 const reported: ReadonlySet<number> = new Set([

@@ -12,17 +12,17 @@ import {
   ServerCredentials,
   ServerInterceptingCall,
 } from '@grpc/grpc-js';
-import { assert, bufferOf, MiB, must, ShortLivedSet } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ByteSocket } from '../../../runtime/io/index.js';
-import type { CallHeaders } from '../server-stream.js';
-import { GrpcStream, type GrpcStreamDeps } from './grpc-stream.js';
-import type { Method } from './method.js';
+import { assert, bufferOf, MiB, must, ShortLivedSet } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ByteSocket } from '../../../runtime/io/index.ts';
+import type { CallHeaders } from '../server-stream.ts';
+import { GrpcStream, type GrpcStreamDeps } from './grpc-stream.ts';
+import type { Method } from './method.ts';
 import {
   cutOffSoon,
   type ServerConnection,
   type ServerConnectionDeps,
-} from './server-connection.js';
+} from './server-connection.ts';
 
 /** The request that grpc-js is dispatching. */
 interface ArrivingRequest {

@@ -1,15 +1,15 @@
 /** A call of grpc-js as a stream of the server. */
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import { bufferOf, isThemisError, type ShortLivedSet } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle } from '../../../runtime/io/index.js';
-import type { ShareHolding } from '../../resilience/index.js';
-import { headBytes, tooLong } from '../bare/records.js';
-import { encodeBytesMessage } from '../bytes-message.js';
-import { detailsHeader } from '../error-status.js';
-import type { CallHeaders, CallStatus, Peer, ServerStream } from '../server-stream.js';
-import { clientGone, type ServerConnectionDeps, unheard } from './server-connection.js';
+import { bufferOf, isThemisError, type ShortLivedSet } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle } from '../../../runtime/io/index.ts';
+import type { ShareHolding } from '../../resilience/index.ts';
+import { headBytes, tooLong } from '../bare/records.ts';
+import { encodeBytesMessage } from '../bytes-message.ts';
+import { detailsHeader } from '../error-status.ts';
+import type { CallHeaders, CallStatus, Peer, ServerStream } from '../server-stream.ts';
+import { clientGone, type ServerConnectionDeps, unheard } from './server-connection.ts';
 
 export interface GrpcStreamDeps extends ServerConnectionDeps {
   /** The open calls of the connection. */

@@ -1,5 +1,5 @@
 /** The header `grpc-timeout`: up to eight digits and a unit. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
 
 const unitMs: Readonly<Record<string, number>> = {
   H: 3_600_000,

@@ -1,9 +1,9 @@
 /** Methods of a service as the server runs them: bytes in, bytes out. */
-import { messageOf, ThemisError, unpoolFields } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { FramePort } from '../../../runtime/io/index.js';
-import { checkConfined } from '../method-rights.js';
-import { bytesOfAnswer, type ServerCall } from './server-call.js';
+import { messageOf, ThemisError, unpoolFields } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { FramePort } from '../../../runtime/io/index.ts';
+import { checkConfined } from '../method-rights.ts';
+import { bytesOfAnswer, type ServerCall } from './server-call.ts';
 
 export type Method = { readonly path: string } & (
   | {

@@ -4,8 +4,8 @@
  */
 import type { AddressInfo } from 'node:net';
 import { createServer as createTlsServer, TLSSocket } from 'node:tls';
-import { codeOf, isLoopback, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { codeOf, isLoopback, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type ByteServer,
   type ByteSocket,
@@ -17,19 +17,19 @@ import {
   SilentSockets,
   serveSockets,
   type TimerHandle,
-} from '../../../runtime/io/index.js';
-import { type ClientShares, unlimitedShare } from '../../resilience/index.js';
-import { readFirstBytes, type Spoken } from '../bare/first-bytes.js';
-import { bareProtocol } from '../bare/records.js';
-import { type Certificates, certifiedPeer, followCertificates, serverTls } from '../credentials.js';
-import { statusOf } from '../error-status.js';
-import type { CallerStanding } from '../server-stream.js';
-import { BareServerConnection } from './bare-connection.js';
-import { CallRunner, type CallRunnerOptions } from './call-runner.js';
-import { ConnectionQuota, standingByCall } from './connection-quota.js';
-import type { GrpcCarrier } from './grpc-carrier.js';
-import { PartialMessages } from './server-call.js';
-import type { ServerConnection, ServerConnectionDeps } from './server-connection.js';
+} from '../../../runtime/io/index.ts';
+import { type ClientShares, unlimitedShare } from '../../resilience/index.ts';
+import { readFirstBytes, type Spoken } from '../bare/first-bytes.ts';
+import { bareProtocol } from '../bare/records.ts';
+import { type Certificates, certifiedPeer, followCertificates, serverTls } from '../credentials.ts';
+import { statusOf } from '../error-status.ts';
+import type { CallerStanding } from '../server-stream.ts';
+import { BareServerConnection } from './bare-connection.ts';
+import { CallRunner, type CallRunnerOptions } from './call-runner.ts';
+import { ConnectionQuota, standingByCall } from './connection-quota.ts';
+import type { GrpcCarrier } from './grpc-carrier.ts';
+import { PartialMessages } from './server-call.ts';
+import type { ServerConnection, ServerConnectionDeps } from './server-connection.ts';
 
 export interface RpcServerOptions extends CallRunnerOptions {
   readonly host: string;
@@ -76,7 +76,7 @@ export class RpcServer {
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
     // Loaded only now: clients and commands need none of it.
-    const carrier = options.serve === undefined ? await import('./grpc-carrier.js') : null;
+    const carrier = options.serve === undefined ? await import('./grpc-carrier.ts') : null;
     const server = new RpcServer(options, carrier && new carrier.GrpcCarrier(options.methods));
     await server.#listen(options);
     return server;

@@ -1,11 +1,11 @@
 /** A call in progress on a server, as handlers and interceptors see it. */
 
-import { isBytes, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { ClientShare, ShareHolding } from '../../resilience/index.js';
-import { confinedError } from '../../session/index.js';
-import { statusOf } from '../error-status.js';
+import { isBytes, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { ClientShare, ShareHolding } from '../../resilience/index.ts';
+import { confinedError } from '../../session/index.ts';
+import { statusOf } from '../error-status.ts';
 import {
   type CallStatus,
   type Peer,
@@ -13,7 +13,7 @@ import {
   type ServerStream,
   startHeader,
   succeeded,
-} from '../server-stream.js';
+} from '../server-stream.ts';
 
 export interface ServerCallDeps {
   readonly clock: Clock;

@@ -1,9 +1,9 @@
 /** An accepted connection, over `themis/1` or HTTP/2. */
-import { ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
-import type { Peer, ServerStream, ServerStreamListener } from '../server-stream.js';
-import type { PartialMessages } from './server-call.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ByteSocket, Timers } from '../../../runtime/io/index.ts';
+import type { Peer, ServerStream, ServerStreamListener } from '../server-stream.ts';
+import type { PartialMessages } from './server-call.ts';
 
 export interface ServerConnection {
   /** Lets open calls end and takes no new ones; the connection closes after the last one. */

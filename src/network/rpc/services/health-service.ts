@@ -1,11 +1,11 @@
 /** grpc.health.v1: whether this node serves, for probes and load balancers. */
-import { ThemisError, Waiters } from '../../../runtime/base/index.js';
+import { ThemisError, Waiters } from '../../../runtime/base/index.ts';
 import {
   type HealthCheckResponse,
   HealthCheckResponse_ServingStatus,
   HealthDefinition,
-} from '../generated/grpc/health/v1/health.js';
-import { feed, type Method, serviceOf, unary } from '../server/method.js';
+} from '../generated/grpc/health/v1/health.ts';
+import { feed, type Method, serviceOf, unary } from '../server/method.ts';
 
 const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = HealthCheckResponse_ServingStatus;
 

@@ -4,20 +4,20 @@
  * and decoded once, whichever nodes send it; their introductions share it.
  */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import type { Introduction, NodeMembership, Topology } from '../../../protocols/metadata/index.js';
-import { bufferOf } from '../../../runtime/base/index.js';
+import type { Introduction, NodeMembership, Topology } from '../../../protocols/metadata/index.ts';
+import { bufferOf } from '../../../runtime/base/index.ts';
 import {
   Introduction as IntroductionMessage,
   Membership,
   MetadataServiceDefinition,
-} from '../generated/themis/v1/metadata.js';
+} from '../generated/themis/v1/metadata.ts';
 import {
   introductionMessage,
   introductionOf,
   membershipMessage,
   membershipOf,
   topologyOf,
-} from './membership-messages.js';
+} from './membership-messages.ts';
 
 interface EncodedTopology extends Pick<Topology, 'shards' | 'slots'> {
   readonly bytes: Uint8Array;

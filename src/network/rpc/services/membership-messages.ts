@@ -12,8 +12,8 @@ import {
   type ShardRecord,
   SlotMap,
   type Topology,
-} from '../../../protocols/metadata/index.js';
-import { malformed } from '../../../runtime/base/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { malformed } from '../../../runtime/base/index.ts';
 import {
   type Introduction as IntroductionMessage,
   type Membership,
@@ -22,7 +22,7 @@ import {
   Node_State,
   type FoundingPlan as PlanMessage,
   type ShardPlacement,
-} from '../generated/themis/v1/metadata.js';
+} from '../generated/themis/v1/metadata.ts';
 
 const phases: Readonly<Record<MemberPhase, Membership_Phase>> = {
   founding: Membership_Phase.PHASE_FOUNDING,

@@ -8,18 +8,18 @@ import {
   type MetadataHandlers,
   type VersionedTopology,
   type Welcome,
-} from '../../../protocols/metadata/index.js';
-import { unlessRefused } from '../../../runtime/io/index.js';
+} from '../../../protocols/metadata/index.ts';
+import { unlessRefused } from '../../../runtime/io/index.ts';
 import {
   MetadataServiceDefinition,
   type Shard,
   type WatchClusterResponse,
   type Welcome as WelcomeMessage,
-} from '../generated/themis/v1/metadata.js';
-import { feed, type Method, unary } from '../server/method.js';
-import type { Peer } from '../server-stream.js';
-import { introduceMethod } from './introduce-method.js';
-import { membershipMessage, nodeMessage } from './membership-messages.js';
+} from '../generated/themis/v1/metadata.ts';
+import { feed, type Method, unary } from '../server/method.ts';
+import type { Peer } from '../server-stream.ts';
+import { introduceMethod } from './introduce-method.ts';
+import { membershipMessage, nodeMessage } from './membership-messages.ts';
 
 const service = MetadataServiceDefinition;
 const { methods } = service;

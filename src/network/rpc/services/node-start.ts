@@ -1,5 +1,5 @@
 /** The header by which a node identifies its process to other nodes: `node.incarnation.boot`. */
-import type { NodeStart } from '../../../protocols/metadata/index.js';
+import type { NodeStart } from '../../../protocols/metadata/index.ts';
 
 const pattern = /^(\d{1,3})\.(\d{1,15})\.(\d{1,15})$/;
 

@@ -1,12 +1,12 @@
 /** grpc.reflection.v1 and v1alpha: definitions of the services, for tools such as grpcurl. */
-import { descriptors } from '../generated/descriptors.js';
+import { descriptors } from '../generated/descriptors.ts';
 import {
   ServerReflectionDefinition,
   ServerReflectionRequest,
   ServerReflectionResponse,
-} from '../generated/grpc/reflection/v1/reflection.js';
-import { decoded, type Method, port, serviceOf } from '../server/method.js';
-import { statusCodes } from '../status-codes.js';
+} from '../generated/grpc/reflection/v1/reflection.ts';
+import { decoded, type Method, port, serviceOf } from '../server/method.ts';
+import { statusCodes } from '../status-codes.ts';
 
 type ReflectionAnswer = NonNullable<ServerReflectionResponse['messageResponse']>;
 type FileTest = (file: (typeof descriptors)[number]) => boolean;

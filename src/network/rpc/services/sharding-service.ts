@@ -1,5 +1,5 @@
 /** ShardingService: reads and writes of any gRPC client, and sessions of our own. */
-import type { FramePort } from '../../../runtime/io/index.js';
+import type { FramePort } from '../../../runtime/io/index.ts';
 import {
   type BatchRequest,
   type DeleteRequest,
@@ -16,9 +16,9 @@ import {
   type StatusResponse,
   type WatchRequest,
   type WatchResponse,
-} from '../generated/themis/v1/sharding.js';
-import { feed, list, type Method, port, unary } from '../server/method.js';
-import type { ServerCall } from '../server/server-call.js';
+} from '../generated/themis/v1/sharding.ts';
+import { feed, list, type Method, port, unary } from '../server/method.ts';
+import type { ServerCall } from '../server/server-call.ts';
 
 export interface ShardingHandlers {
   put(request: PutRequest, call: ServerCall): Promise<void>;

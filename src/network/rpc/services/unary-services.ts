@@ -1,13 +1,13 @@
 /** The services whose every method has one request and one answer, for any gRPC client. */
-import { LeaseServiceDefinition } from '../generated/themis/v1/lease.js';
-import { TransactionServiceDefinition } from '../generated/themis/v1/transaction.js';
+import { LeaseServiceDefinition } from '../generated/themis/v1/lease.ts';
+import { TransactionServiceDefinition } from '../generated/themis/v1/transaction.ts';
 import {
   type Method,
   type ServedMethodDefinition,
   type ServiceDefinition,
   unary,
-} from '../server/method.js';
-import type { ServerCall } from '../server/server-call.js';
+} from '../server/method.ts';
+import type { ServerCall } from '../server/server-call.ts';
 
 /** A handler need not build an answer that has no fields. */
 type UnaryAnswer<Response> = keyof Response extends never ? Promise<void> : Promise<Response>;

@@ -4,15 +4,15 @@
  * the nodes.
  */
 
-import { isSagaRecord } from '../../../protocols/saga/index.js';
-import { receiptKey, transactionOf } from '../../../protocols/transaction/index.js';
+import { isSagaRecord } from '../../../protocols/saga/index.ts';
+import { receiptKey, transactionOf } from '../../../protocols/transaction/index.ts';
 import {
   bufferOf,
   compareBytes,
   latin1,
   printableText,
   ThemisError,
-} from '../../../runtime/base/index.js';
+} from '../../../runtime/base/index.ts';
 import {
   type BodyReader,
   hasFields,
@@ -22,16 +22,16 @@ import {
   isListOf,
   isOptional,
   isText,
-} from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   isFloorRecord,
   isReserved,
   isUserScan,
   reservedKeysStart,
-} from '../../../storage/state/index.js';
-import type { CallTarget } from '../calls/arguments.js';
-import { type SessionMethod, targetsOf } from '../calls/table.js';
+} from '../../../storage/state/index.ts';
+import type { CallTarget } from '../calls/arguments.ts';
+import { type SessionMethod, targetsOf } from '../calls/table.ts';
 
 interface ReservedRecord {
   /** Matches the key after `reservedKeysStart`. */

@@ -1,6 +1,6 @@
 /** Removes from answers and errors all that may show data outside a confined client's sublevels. */
-import { type ErrorCode, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import type { NodeReport } from '../../../store/contract/index.js';
+import { type ErrorCode, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import type { NodeReport } from '../../../store/contract/index.ts';
 
 /**
  * Codes whose messages repeat only numbers and the caller's own input. Any other message may quote

@@ -11,9 +11,9 @@
  * - A write reaches only a shard in this node's slot map, which checks the slot of each key.
  * - Every error passes `confinedError`, and every refusal is audited.
  */
-import { leaseRecordKeys } from '../../../protocols/leases/index.js';
-import { directoryKey, groupOf } from '../../../protocols/metadata/index.js';
-import { nameOf, unfinishedPageParts } from '../../../protocols/transaction/index.js';
+import { leaseRecordKeys } from '../../../protocols/leases/index.ts';
+import { directoryKey, groupOf } from '../../../protocols/metadata/index.ts';
+import { nameOf, unfinishedPageParts } from '../../../protocols/transaction/index.ts';
 import {
   compareBytes,
   evictOldest,
@@ -22,17 +22,17 @@ import {
   type KeyRange,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { type BodyReader, bodyOf, bodyReader } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { BlobReference, type StoreEntry } from '../../../storage/state/index.js';
+} from '../../../runtime/base/index.ts';
+import { type BodyReader, bodyOf, bodyReader } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { BlobReference, type StoreEntry } from '../../../storage/state/index.ts';
 import {
   type NodeCoordinator,
   notLeader,
   type ServedValues,
   type TransactionCommit,
-} from '../../../store/contract/index.js';
-import { type ChangePage, commitsOf, pageWithin } from '../../../store/watch/index.js';
+} from '../../../store/contract/index.ts';
+import { type ChangePage, commitsOf, pageWithin } from '../../../store/watch/index.ts';
 import type {
   ArgumentCodecs,
   Handler,
@@ -40,14 +40,14 @@ import type {
   SentArguments,
   TableCall,
   TableHandlers,
-} from '../../frames/index.js';
-import type { Applications } from '../../resilience/index.js';
-import { type Confinement, type Role, rolesIn } from '../../security/index.js';
-import { type CallTarget, writeSession } from '../calls/arguments.js';
-import { handlersOf } from '../calls/binding.js';
-import { methodOf, methods, type NamedMethod, targetsOf } from '../calls/table.js';
-import { confinedError, confinedReport } from './confined-answers.js';
-import { type ConfinedOwners, claimOf, type OwnerClaim } from './confined-owners.js';
+} from '../../frames/index.ts';
+import type { Applications } from '../../resilience/index.ts';
+import { type Confinement, type Role, rolesIn } from '../../security/index.ts';
+import { type CallTarget, writeSession } from '../calls/arguments.ts';
+import { handlersOf } from '../calls/binding.ts';
+import { methodOf, methods, type NamedMethod, targetsOf } from '../calls/table.ts';
+import { confinedError, confinedReport } from './confined-answers.ts';
+import { type ConfinedOwners, claimOf, type OwnerClaim } from './confined-owners.ts';
 import {
   allowsRange,
   checkTargets,
@@ -55,8 +55,8 @@ import {
   mayRead,
   sublevelFull,
   targetText,
-} from './confined-targets.js';
-import type { SessionGuard } from './session-guard.js';
+} from './confined-targets.ts';
+import type { SessionGuard } from './session-guard.ts';
 
 type CallRows = typeof methods;
 type CallHandlers = TableHandlers<CallRows>;

@@ -14,17 +14,17 @@
  *   after a split, can take the value only while that count is 0.
  * - Only a new value gets a record, and a missing record denies. So the record may expire.
  */
-import { type Attempt, defaultBudget } from '../../../protocols/transaction/index.js';
+import { type Attempt, defaultBudget } from '../../../protocols/transaction/index.ts';
 import {
   errorCodes,
   harmless,
   isThemisError,
   type ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import { blobOf, localKeysStart } from '../../../storage/state/index.js';
-import type { PublicStore } from '../../../store/contract/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import { blobOf, localKeysStart } from '../../../storage/state/index.ts';
+import type { PublicStore } from '../../../store/contract/index.ts';
 
 export interface ValueNamingsDeps {
   readonly clock: Clock;

@@ -11,12 +11,12 @@
  * has recently sent, which covers snapshots and watches, or in the catalogs of its replicas.
  */
 import { createHash } from 'node:crypto';
-import { evictOldest, harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Timing, within } from '../../../runtime/io/index.js';
-import { localKeysStart } from '../../../storage/state/index.js';
-import type { PublicStore } from '../../../store/contract/index.js';
-import { ValueNamings } from './confined-namings.js';
+import { evictOldest, harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Timing, within } from '../../../runtime/io/index.ts';
+import { localKeysStart } from '../../../storage/state/index.ts';
+import type { PublicStore } from '../../../store/contract/index.ts';
+import { ValueNamings } from './confined-namings.ts';
 
 export interface ConfinedOwnersDeps extends Timing {
   /** The whole cluster. Throws while the node is not serving. */

@@ -7,19 +7,19 @@
  *   the receipts of its transactions         read from the log, and deleted
  *   the version floor, the restore record    read; they hold no user data
  */
-import { fenceKeyOf, leaseNameOf, recordKeyOf } from '../../../protocols/leases/index.js';
-import { nameOf, receiptKey, transactionOf } from '../../../protocols/transaction/index.js';
+import { fenceKeyOf, leaseNameOf, recordKeyOf } from '../../../protocols/leases/index.ts';
+import { nameOf, receiptKey, transactionOf } from '../../../protocols/transaction/index.ts';
 import {
   compareBytes,
   type KeyRange,
   printableText,
   sublevelBounds,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { isReserved, isVersionFloor } from '../../../storage/state/index.js';
-import { restoreKey } from '../../../store/contract/index.js';
-import { type Confinement, lackingText, type Role } from '../../security/index.js';
-import type { CallTarget } from '../calls/arguments.js';
+} from '../../../runtime/base/index.ts';
+import { isReserved, isVersionFloor } from '../../../storage/state/index.ts';
+import { restoreKey } from '../../../store/contract/index.ts';
+import { type Confinement, lackingText, type Role } from '../../security/index.ts';
+import type { CallTarget } from '../calls/arguments.ts';
 
 const read: readonly Role[] = ['read'];
 const both: readonly Role[] = ['read', 'write'];

@@ -1,11 +1,11 @@
 /** Authorizes the calls of a session by their rows in calls/table.ts. */
 
-import { groupOf } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { BodyReader } from '../../../runtime/codec/index.js';
-import type { Confinement, Right } from '../../security/index.js';
-import { shardList } from '../calls/commit-codecs.js';
-import { methodOf } from '../calls/table.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { BodyReader } from '../../../runtime/codec/index.ts';
+import type { Confinement, Right } from '../../security/index.ts';
+import { shardList } from '../calls/commit-codecs.ts';
+import { methodOf } from '../calls/table.ts';
 
 export interface SessionGuard {
   /** The caller's name, for messages. */

@@ -2,7 +2,7 @@
  * The arguments that rows are made of. An argument is a codec that also lists the keys and ranges
  * in its value. A row accepts no bare codec, so a new argument must declare what it refers to.
  */
-import type { LeaseRequest } from '../../../protocols/leases/index.js';
+import type { LeaseRequest } from '../../../protocols/leases/index.ts';
 import {
   type KeySpan,
   keyOf,
@@ -10,8 +10,8 @@ import {
   rangeOf,
   type ShardPart,
   type VersionedReads,
-} from '../../../protocols/transaction/index.js';
-import { type KeyRange, keyAbovePrefix } from '../../../runtime/base/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { type KeyRange, keyAbovePrefix } from '../../../runtime/base/index.ts';
 import {
   allOf,
   bytes,
@@ -23,16 +23,16 @@ import {
   text,
   varint,
   varintOrNull,
-} from '../../../runtime/codec/index.js';
-import type { JoinQuery } from '../../../storage/state/index.js';
-import type { TransactionCommit } from '../../../store/contract/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
-import * as c from './codecs.js';
-import * as commands from './command-codecs.js';
-import * as t from './commit-codecs.js';
-import * as j from './join-codecs.js';
-import * as checked from './json-codecs.js';
-import * as tracked from './tracked-read-codecs.js';
+} from '../../../runtime/codec/index.ts';
+import type { JoinQuery } from '../../../storage/state/index.ts';
+import type { TransactionCommit } from '../../../store/contract/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
+import * as c from './codecs.ts';
+import * as commands from './command-codecs.ts';
+import * as t from './commit-codecs.ts';
+import * as j from './join-codecs.ts';
+import * as checked from './json-codecs.ts';
+import * as tracked from './tracked-read-codecs.ts';
 
 /**
  * Data that an argument refers to. A confined client needs all roles of the call for it, unless it

@@ -3,8 +3,8 @@
  * method `track` of the service `commits` at both ends: `proxyOf` has it, and `serviceHandlers`
  * answers it. Any other row has a handler in `handlersOf`.
  */
-import { harmless } from '../../../runtime/base/index.js';
-import type { Codec } from '../../../runtime/codec/index.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import type { Codec } from '../../../runtime/codec/index.ts';
 import {
   type ArgumentCodecs,
   type Caller,
@@ -14,8 +14,8 @@ import {
   servedCalls,
   type TableCall,
   type TableHandlers,
-} from '../../frames/index.js';
-import { methods, type ServiceName } from './table.js';
+} from '../../frames/index.ts';
+import { methods, type ServiceName } from './table.ts';
 
 type Methods = typeof methods;
 

@@ -6,8 +6,8 @@ import {
   keySpan,
   type TrackedPoint,
   type TransactionOperation,
-} from '../../../protocols/transaction/index.js';
-import { type KeyRange, malformed } from '../../../runtime/base/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { type KeyRange, malformed } from '../../../runtime/base/index.ts';
 import {
   allOf,
   type BodyReader,
@@ -25,15 +25,15 @@ import {
   retainable,
   varint,
   varintOrNull,
-} from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ByteRange, RepairRequest } from '../../../storage/blob/index.js';
+} from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ByteRange, RepairRequest } from '../../../storage/blob/index.ts';
 import {
   asInternal,
   BlobReference,
   type MaybeInternal,
   type StoreEntry,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import {
   type KeyRead,
   type KeyRequest,
@@ -48,16 +48,16 @@ import {
   type SlotPage,
   type ValuesRead,
   type ValuesRequest,
-} from '../../../store/contract/index.js';
+} from '../../../store/contract/index.ts';
 import {
   type ChangePage,
   type FeedPosition,
   type FollowedPage,
   PageCommands,
   type SpanEdit,
-} from '../../../store/watch/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
-import { type AnswerCodec, answerOf, orDone } from '../../frames/index.js';
+} from '../../../store/watch/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
+import { type AnswerCodec, answerOf, orDone } from '../../frames/index.ts';
 
 /** A last argument that may be left out. */
 export function trailing<T>({ write, read }: Codec<T>): Codec<T | undefined> {

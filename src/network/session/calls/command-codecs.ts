@@ -1,5 +1,5 @@
 /** Commands and their answers as bytes. The index of a kind in its list is its number. */
-import { malformed } from '../../../runtime/base/index.js';
+import { malformed } from '../../../runtime/base/index.ts';
 import {
   bytes,
   type Codec,
@@ -9,22 +9,22 @@ import {
   listOf,
   orNull,
   varint,
-} from '../../../runtime/codec/index.js';
+} from '../../../runtime/codec/index.ts';
 import type {
   CommandAnswer,
   CommandNumber,
   CommandSession,
   LeaderOutcome,
   ShardCommand,
-} from '../../../store/contract/index.js';
+} from '../../../store/contract/index.ts';
 import {
   type CommandOutcome,
   type RefusedCommand,
   type Step,
   stepRefusals,
-} from '../../../store/writes/index.js';
-import { expiry } from './codecs.js';
-import { transactionName } from './commit-codecs.js';
+} from '../../../store/writes/index.ts';
+import { expiry } from './codecs.ts';
+import { transactionName } from './commit-codecs.ts';
 
 /** A flag for the minus sign, and the absolute value. */
 const integer: Codec<number> = {

@@ -8,7 +8,7 @@
  * written whenever a later field is.
  */
 
-import { groupOf } from '../../../protocols/metadata/index.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
 import {
   type CommandOperation,
   type CommitRequest,
@@ -23,8 +23,8 @@ import {
   type ShardPart,
   type TransactionOperation,
   type VersionedReads,
-} from '../../../protocols/transaction/index.js';
-import { malformed, must, type ThemisError } from '../../../runtime/base/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { malformed, must, type ThemisError } from '../../../runtime/base/index.ts';
 import {
   bytes,
   type Codec,
@@ -35,15 +35,15 @@ import {
   text,
   varint,
   varintOrNull,
-} from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import type {
   CommitOutcome,
   ShardMarks,
   TransactionCommit,
-} from '../../../store/contract/index.js';
-import { type AnswerCodec, answerOf, orDone, readError, writeError } from '../../frames/index.js';
-import { expiry, operations, trailing, trailingFlag } from './codecs.js';
+} from '../../../store/contract/index.ts';
+import { type AnswerCodec, answerOf, orDone, readError, writeError } from '../../frames/index.ts';
+import { expiry, operations, trailing, trailingFlag } from './codecs.ts';
 
 /** Checked, because it becomes part of a key. */
 export const transactionName: Codec<string> = {

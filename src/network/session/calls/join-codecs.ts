@@ -1,5 +1,5 @@
 /** Queries with a join, and their answers, as bytes. */
-import { malformed } from '../../../runtime/base/index.js';
+import { malformed } from '../../../runtime/base/index.ts';
 import {
   bytes,
   type Codec,
@@ -8,17 +8,17 @@ import {
   listOf,
   orNull,
   varint,
-} from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import type {
   JoinedEntry,
   JoinQuery,
   QueryCondition,
   StampedJoin,
-} from '../../../storage/state/index.js';
-import type { JoinedRanges, JoinRangesRequest } from '../../../store/contract/index.js';
-import { answerOf } from '../../frames/index.js';
-import { leadersFields, rangesRequest, trailing } from './codecs.js';
+} from '../../../storage/state/index.ts';
+import type { JoinedRanges, JoinRangesRequest } from '../../../store/contract/index.ts';
+import { answerOf } from '../../frames/index.ts';
+import { leadersFields, rangesRequest, trailing } from './codecs.ts';
 
 /** Room for an answer of a usual page, in bytes. */
 const answerBytes = 4_000;

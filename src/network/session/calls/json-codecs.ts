@@ -1,8 +1,8 @@
 /** Arguments in JSON whose handlers rely on their shape. */
-import type { PartsWanted } from '../../../protocols/transaction/index.js';
-import { malformed } from '../../../runtime/base/index.js';
-import { type Codec, isCount, json } from '../../../runtime/codec/index.js';
-import type { ComparisonRequest } from '../../../store/contract/index.js';
+import type { PartsWanted } from '../../../protocols/transaction/index.ts';
+import { malformed } from '../../../runtime/base/index.ts';
+import { type Codec, isCount, json } from '../../../runtime/codec/index.ts';
+import type { ComparisonRequest } from '../../../store/contract/index.ts';
 
 type SentFields = Readonly<Record<string, unknown>>;
 

@@ -2,11 +2,11 @@
  * Validates the manifests in calls. Behind this edge, a manifest that cannot be decoded is damage.
  * Codecs cannot do it, because a checksum needs the node's kernel.
  */
-import { isThemisError, malformed } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { decodeManifest } from '../../../storage/blob/index.js';
-import type { Handler, Handlers } from '../../frames/index.js';
-import { methodOf, targetsOf } from './table.js';
+import { isThemisError, malformed } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { decodeManifest } from '../../../storage/blob/index.ts';
+import type { Handler, Handlers } from '../../frames/index.ts';
+import { methodOf, targetsOf } from './table.ts';
 
 /** Throws THEMIS_MESSAGE_INVALID, or THEMIS_FORMAT_NEWER. */
 export function checkManifest(kernel: Kernel, manifest: Uint8Array): void {

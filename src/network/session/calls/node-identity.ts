@@ -7,11 +7,11 @@
  * The id is empty and the node 0 before the node has joined a cluster. Readers ignore later bytes.
  * The process that has a store open sends its feature level in the answer to `greet` instead.
  */
-import { checkLevel, featureLevel } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { bodyOf } from '../../../runtime/codec/index.js';
-import { packageVersion } from '../../../runtime/io/index.js';
-import { greetingOf } from '../../frames/index.js';
+import { checkLevel, featureLevel } from '../../../protocols/metadata/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { bodyOf } from '../../../runtime/codec/index.ts';
+import { packageVersion } from '../../../runtime/io/index.ts';
+import { greetingOf } from '../../frames/index.ts';
 
 export interface NodeIdentity {
   /** In hexadecimal digits. */

@@ -6,13 +6,13 @@
  * Released rows never change. A new call takes a free number and a new `featureLevel`, and is
  * sent only once the cluster has that level: see feature-level.ts.
  */
-import type { LeaseAnswer, LeaseStatus } from '../../../protocols/leases/index.js';
+import type { LeaseAnswer, LeaseStatus } from '../../../protocols/leases/index.ts';
 import {
   type TransactionPart,
   votingAnswer,
   votingMessage,
-} from '../../../protocols/transaction/index.js';
-import { assert, type ThemisEvent } from '../../../runtime/base/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { assert, type ThemisEvent } from '../../../runtime/base/index.ts';
 import {
   allOf,
   type BodyReader,
@@ -23,9 +23,9 @@ import {
   text,
   varint,
   varintOrNull,
-} from '../../../runtime/codec/index.js';
-import type { Measurements } from '../../../runtime/slo/index.js';
-import type { RepairJob } from '../../../storage/blob/index.js';
+} from '../../../runtime/codec/index.ts';
+import type { Measurements } from '../../../runtime/slo/index.ts';
+import type { RepairJob } from '../../../storage/blob/index.ts';
 import type {
   ArchiveProgress,
   ErasureAnswer,
@@ -35,7 +35,7 @@ import type {
   RepairStepReport,
   ShardComparison,
   ValueStat,
-} from '../../../store/contract/index.js';
+} from '../../../store/contract/index.ts';
 import {
   type AnswerCodec,
   answerOf,
@@ -44,16 +44,16 @@ import {
   orDone,
   rawAnswer,
   type TableCall,
-} from '../../frames/index.js';
-import type { Right } from '../../security/index.js';
-import type { Argument, CallTarget } from './arguments.js';
-import * as a from './arguments.js';
-import * as c from './codecs.js';
-import { commandAnswer, commandOutcome, commandSession } from './command-codecs.js';
-import * as t from './commit-codecs.js';
-import * as j from './join-codecs.js';
-import { comparisonRequest } from './json-codecs.js';
-import { trackedRead } from './tracked-read-codecs.js';
+} from '../../frames/index.ts';
+import type { Right } from '../../security/index.ts';
+import type { Argument, CallTarget } from './arguments.ts';
+import * as a from './arguments.ts';
+import * as c from './codecs.ts';
+import { commandAnswer, commandOutcome, commandSession } from './command-codecs.ts';
+import * as t from './commit-codecs.ts';
+import * as j from './join-codecs.ts';
+import { comparisonRequest } from './json-codecs.ts';
+import { trackedRead } from './tracked-read-codecs.ts';
 
 /** The interfaces of a shard that rows bind to: ShardService, its ShardCommits and its SlotMoves. */
 export type ServiceName = 'shard' | 'commits' | 'moves';

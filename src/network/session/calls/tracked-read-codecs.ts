@@ -8,7 +8,7 @@ import {
   type TrackedRead,
   type TrackRequest,
   type ValueRead,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 import {
   type BodyReader,
   type BodyWriter,
@@ -17,9 +17,9 @@ import {
   flag,
   orNull,
   varint,
-} from '../../../runtime/codec/index.js';
-import { answerOf } from '../../frames/index.js';
-import { keys, keysOnly, readValues, trackedPoint, writeValues } from './codecs.js';
+} from '../../../runtime/codec/index.ts';
+import { answerOf } from '../../frames/index.ts';
+import { keys, keysOnly, readValues, trackedPoint, writeValues } from './codecs.ts';
 
 /** The version and expiry of each key, and then the values. */
 function writeValueReads(body: BodyWriter, all: readonly ValueRead[]): void {

@@ -1,14 +1,14 @@
 /** A node behind a connection as the coordinator of commits, cuts and leases. */
 
-import type { LeaseArbitration } from '../../../protocols/leases/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { readThrough } from '../../../storage/state/index.js';
-import type { Cut, NodeCoordinator, TransactionCommit } from '../../../store/contract/index.js';
-import type { Caller } from '../../frames/index.js';
-import { type Answered, atShard, callOf, keepResource } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
-import { RemoteCursor } from './remote-cursor.js';
-import { noSyncReads } from './remote-reads.js';
+import type { LeaseArbitration } from '../../../protocols/leases/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { readThrough } from '../../../storage/state/index.ts';
+import type { Cut, NodeCoordinator, TransactionCommit } from '../../../store/contract/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { type Answered, atShard, callOf, keepResource } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
+import { RemoteCursor } from './remote-cursor.ts';
+import { noSyncReads } from './remote-reads.ts';
 
 export function remoteCoordinator(connect: () => Caller, answered: Answered): NodeCoordinator {
   return {

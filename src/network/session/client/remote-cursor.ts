@@ -1,16 +1,16 @@
 /** A cursor at the other end of a connection; a scan requests each page ahead of time. */
 
-import { harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   BlobReference,
   type StoreCursor,
   type StoreEntry,
   skipByReading,
-} from '../../../storage/state/index.js';
-import type { Caller } from '../../frames/index.js';
-import { keepResource } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
+} from '../../../storage/state/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { keepResource } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;

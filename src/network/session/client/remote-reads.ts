@@ -1,14 +1,14 @@
 /** Reads and watches of one shard over one connection; group 0 is a whole store. */
 
-import { harmless, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
-import { type BodyReader, retainable } from '../../../runtime/codec/index.js';
-import type { KeyTotals, ReadPoint, StoreSpace, ValueStat } from '../../../store/contract/index.js';
-import type { ChangeFeed, ChangeFollower } from '../../../store/watch/index.js';
-import type { Caller } from '../../frames/index.js';
-import { closeResource, keepResource } from '../calls/binding.js';
-import { point } from '../calls/codecs.js';
-import { methods } from '../calls/table.js';
-import { RemoteCursor } from './remote-cursor.js';
+import { harmless, type KeyRange, ThemisError } from '../../../runtime/base/index.ts';
+import { type BodyReader, retainable } from '../../../runtime/codec/index.ts';
+import type { KeyTotals, ReadPoint, StoreSpace, ValueStat } from '../../../store/contract/index.ts';
+import type { ChangeFeed, ChangeFollower } from '../../../store/watch/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { closeResource, keepResource } from '../calls/binding.ts';
+import { point } from '../calls/codecs.ts';
+import { methods } from '../calls/table.ts';
+import { RemoteCursor } from './remote-cursor.ts';
 
 /** A version that the other end holds for one connection, until `release`. */
 export interface ConnectionHold {

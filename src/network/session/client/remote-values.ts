@@ -1,12 +1,12 @@
 /** Large values behind a connection. They travel in chunks, a bounded number of them in flight. */
 
-import { harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ValueService } from '../../../store/contract/index.js';
-import { StreamSource } from '../../../store/writes/index.js';
-import type { Caller } from '../../frames/index.js';
-import { type Answered, callOf, closeResource } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ValueService } from '../../../store/contract/index.ts';
+import { StreamSource } from '../../../store/writes/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { type Answered, callOf, closeResource } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
 
 /** The large values of a cluster at one node. */
 export function remoteValues(answered: Answered): ValueService {

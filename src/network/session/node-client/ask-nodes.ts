@@ -1,11 +1,11 @@
 /** Queries to every node of a cluster. They need no quorum, and succeed without silent nodes. */
 
-import { isThemisError, must, ThemisError, type ThemisEvent } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type EventQuery, selectEvents } from '../../../runtime/events/index.js';
-import { RunDeadline, type Timers, within } from '../../../runtime/io/index.js';
-import { foreignCause, type NodeAnswer, type NodeReport } from '../../../store/contract/index.js';
-import type { RemoteNode } from './remote-node.js';
+import { isThemisError, must, ThemisError, type ThemisEvent } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type EventQuery, selectEvents } from '../../../runtime/events/index.ts';
+import { RunDeadline, type Timers, within } from '../../../runtime/io/index.ts';
+import { foreignCause, type NodeAnswer, type NodeReport } from '../../../store/contract/index.ts';
+import type { RemoteNode } from './remote-node.ts';
 
 export interface GatheredEvents {
   readonly events: ThemisEvent[];

@@ -5,16 +5,16 @@
  * Routes are tried in order: the next route begins when the previous route fails, or beside it
  * after `relayAfterMs` without an answer.
  */
-import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type FramePort,
   noListener,
   RunDeadline,
   type TimerHandle,
   type Timers,
-} from '../../../runtime/io/index.js';
-import { foreignCause } from '../../../store/contract/index.js';
+} from '../../../runtime/io/index.ts';
+import { foreignCause } from '../../../store/contract/index.ts';
 
 export interface NodeRoute {
   readonly open: () => FramePort;

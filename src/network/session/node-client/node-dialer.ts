@@ -11,10 +11,10 @@
  * A route may connect and then lose long messages, as with a wrong MTU; a probe cannot detect that.
  * After two of its connections in a row have timed out, the route comes last for `avoidedRouteMs`.
  */
-import { assert, fellSilent } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { FramePort, Timing } from '../../../runtime/io/index.js';
-import { CheckedPort, type NodeRoute } from './checked-port.js';
+import { assert, fellSilent } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { FramePort, Timing } from '../../../runtime/io/index.ts';
+import { CheckedPort, type NodeRoute } from './checked-port.ts';
 
 export interface NamedRoute extends NodeRoute {
   readonly kind: 'own' | 'forwarded' | 'relayed';

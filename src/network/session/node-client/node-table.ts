@@ -2,15 +2,15 @@
  * The sessions of one client or one node with the nodes of its cluster, by node and lane. The table
  * lists the possible routes; each session has a `NodeDialer`, which chooses among them.
  */
-import { assert, type ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { FramePort, Runtime } from '../../../runtime/io/index.js';
-import { checkIdentity, greetedNode } from '../calls/node-identity.js';
-import { CheckedPort } from './checked-port.js';
-import { type NamedRoute, NodeDialer } from './node-dialer.js';
-import { RelayedPort } from './relayed-port.js';
-import { RemoteNode } from './remote-node.js';
-import { RemoteShard } from './remote-shard.js';
+import { assert, type ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { FramePort, Runtime } from '../../../runtime/io/index.ts';
+import { checkIdentity, greetedNode } from '../calls/node-identity.ts';
+import { CheckedPort } from './checked-port.ts';
+import { type NamedRoute, NodeDialer } from './node-dialer.ts';
+import { RelayedPort } from './relayed-port.ts';
+import { RemoteNode } from './remote-node.ts';
+import { RemoteShard } from './remote-shard.ts';
 
 /**
  * Each lane has its own connection to a node.

@@ -1,10 +1,10 @@
 /** Asks nodes for their measurements, and sends them the counts of a client. */
 
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { callKinds, type Measurements, type SloQuestion } from '../../../runtime/slo/index.js';
-import { methods } from '../calls/table.js';
-import { inTime, type Patience } from './ask-nodes.js';
-import type { RemoteNode } from './remote-node.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { callKinds, type Measurements, type SloQuestion } from '../../../runtime/slo/index.ts';
+import { methods } from '../calls/table.ts';
+import { inTime, type Patience } from './ask-nodes.ts';
+import type { RemoteNode } from './remote-node.ts';
 
 /** Most nodes whose reasons one error names. */
 const reasonsMax = 5;

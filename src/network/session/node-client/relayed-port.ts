@@ -6,12 +6,12 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type FramePort, noListener } from '../../../runtime/io/index.js';
-import type { Caller } from '../../frames/index.js';
-import { closeResource } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type FramePort, noListener } from '../../../runtime/io/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { closeResource } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
 
 /** Invariants: frames keep their order in both directions. `listener.ended` is called once. */
 export class RelayedPort implements FramePort {

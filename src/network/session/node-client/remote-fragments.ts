@@ -1,13 +1,13 @@
 /** Fragments of large values at a node behind a connection. */
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause, retrying } from '../../../runtime/io/index.js';
-import type { ExpectedFragment, FragmentName } from '../../../storage/device/index.js';
-import type { FragmentNode, SealedBytes } from '../../../store/contract/index.js';
-import type { CallPolicy } from '../../resilience/index.js';
-import { type Answered, callOf } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
-import type { RemoteNode } from './remote-node.js';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause, retrying } from '../../../runtime/io/index.ts';
+import type { ExpectedFragment, FragmentName } from '../../../storage/device/index.ts';
+import type { FragmentNode, SealedBytes } from '../../../store/contract/index.ts';
+import type { CallPolicy } from '../../resilience/index.ts';
+import { type Answered, callOf } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
+import type { RemoteNode } from './remote-node.ts';
 
 export interface RemoteFragmentsDeps {
   readonly remote: RemoteNode;

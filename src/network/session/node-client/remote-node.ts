@@ -3,13 +3,13 @@
  * the process alive.
  */
 
-import type { ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { FramePort, Runtime, TimerHandle } from '../../../runtime/io/index.js';
-import type { NodeLink } from '../../../store/contract/index.js';
-import { Caller } from '../../frames/index.js';
-import { type Answered, callOf } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
+import type { ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { FramePort, Runtime, TimerHandle } from '../../../runtime/io/index.ts';
+import type { NodeLink } from '../../../store/contract/index.ts';
+import { Caller } from '../../frames/index.ts';
+import { type Answered, callOf } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
 
 export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   readonly number: number;

@@ -1,8 +1,8 @@
 /** One shard at a node behind a connection, as a router calls it. */
 
-import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.js';
-import { assert, isThemisError, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
-import { readThrough, type StoreCursor } from '../../../storage/state/index.js';
+import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.ts';
+import { assert, isThemisError, type KeyRange, ThemisError } from '../../../runtime/base/index.ts';
+import { readThrough, type StoreCursor } from '../../../storage/state/index.ts';
 import type {
   JoinedRanges,
   JoinRangesRequest,
@@ -19,9 +19,9 @@ import type {
   StoreSpace,
   ValueService,
   ValueStat,
-} from '../../../store/contract/index.js';
-import { ListCursor } from '../../../store/scans/index.js';
-import type { ChangeFeed } from '../../../store/watch/index.js';
+} from '../../../store/contract/index.ts';
+import { ListCursor } from '../../../store/scans/index.ts';
+import type { ChangeFeed } from '../../../store/watch/index.ts';
 import {
   type Answered,
   type AtShard,
@@ -30,14 +30,14 @@ import {
   keepResource,
   proxyOf,
   type ServiceProxy,
-} from '../calls/binding.js';
-import * as codecs from '../calls/codecs.js';
-import { methods } from '../calls/table.js';
-import { remoteCoordinator } from '../client/remote-coordinator.js';
-import { RemoteCursor } from '../client/remote-cursor.js';
-import { noSyncReads, RemoteReads } from '../client/remote-reads.js';
-import { remoteValues } from '../client/remote-values.js';
-import type { RemoteNode } from './remote-node.js';
+} from '../calls/binding.ts';
+import * as codecs from '../calls/codecs.ts';
+import { methods } from '../calls/table.ts';
+import { remoteCoordinator } from '../client/remote-coordinator.ts';
+import { RemoteCursor } from '../client/remote-cursor.ts';
+import { noSyncReads, RemoteReads } from '../client/remote-reads.ts';
+import { remoteValues } from '../client/remote-values.ts';
+import type { RemoteNode } from './remote-node.ts';
 
 const newest = { kind: 'newest' } as const;
 

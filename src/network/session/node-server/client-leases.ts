@@ -8,9 +8,9 @@ import {
   type LeaseAnswer,
   type LeaseArbitration,
   type LeaseRequest,
-} from '../../../protocols/leases/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { ClientShare, ShareHolding } from '../../resilience/index.js';
+} from '../../../protocols/leases/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import type { ClientShare, ShareHolding } from '../../resilience/index.ts';
 
 interface CountedLease {
   readonly holding: ShareHolding;

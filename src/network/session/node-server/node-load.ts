@@ -1,10 +1,10 @@
 /** Admits the reads and writes of clients at the shards of a node. */
 
-import { groupOf } from '../../../protocols/metadata/index.js';
-import { KiB } from '../../../runtime/base/index.js';
-import type { BodyReader } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Handler, PendingAnswer, Resources } from '../../frames/index.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
+import { KiB } from '../../../runtime/base/index.ts';
+import type { BodyReader } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Handler, PendingAnswer, Resources } from '../../frames/index.ts';
 import {
   type CallPolicy,
   type ClientShare,
@@ -14,9 +14,9 @@ import {
   type SharedLoad,
   type ShareHolding,
   unlimitedShare,
-} from '../../resilience/index.js';
-import { shardList } from '../calls/commit-codecs.js';
-import { methodOf, methods } from '../calls/table.js';
+} from '../../resilience/index.ts';
+import { shardList } from '../calls/commit-codecs.ts';
+import { methodOf, methods } from '../calls/table.ts';
 
 type AdmitCall = (method: number, body: BodyReader, handler: Handler) => PendingAnswer;
 

@@ -10,8 +10,8 @@
  * A read that takes long, as for a lock or a leader, gives up its slot until it has its answer.
  * Other calls need no slot, so they pass a burst.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
 
 export type AnswerBody = Uint8Array | undefined;
 

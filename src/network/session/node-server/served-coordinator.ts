@@ -1,20 +1,20 @@
 /** Answers the calls to a node as the coordinator of commits and cuts. */
 
-import { limits } from '../../../runtime/config/index.js';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type Cut,
   type NodeCoordinator,
   notLeader,
   type TransactionCommit,
-} from '../../../store/contract/index.js';
-import type { PinHolder, SnapshotPin, SnapshotPins } from '../../../store/scans/index.js';
-import type { Handler, Handlers, Resource } from '../../frames/index.js';
-import { handlersOf } from '../calls/binding.js';
-import * as codecs from '../calls/codecs.js';
-import { methods } from '../calls/table.js';
-import type { ServedCalls } from '../server/served-calls.js';
-import { ServedCursor } from '../server/served-cursor.js';
-import { answerInSlices, hasManyKeys } from '../server/sliced-reads.js';
+} from '../../../store/contract/index.ts';
+import type { PinHolder, SnapshotPin, SnapshotPins } from '../../../store/scans/index.ts';
+import type { Handler, Handlers, Resource } from '../../frames/index.ts';
+import { handlersOf } from '../calls/binding.ts';
+import * as codecs from '../calls/codecs.ts';
+import { methods } from '../calls/table.ts';
+import type { ServedCalls } from '../server/served-calls.ts';
+import { ServedCursor } from '../server/served-cursor.ts';
+import { answerInSlices, hasManyKeys } from '../server/sliced-reads.ts';
 
 /** The nodes that are about to stop, as this node knows them. */
 export interface Drains {

@@ -1,11 +1,11 @@
 /** Answers the calls of routers to the shards of this node. */
 
-import { groupOf, previousRelease } from '../../../protocols/metadata/index.js';
-import { addSagaCounts, type SagaMeter } from '../../../protocols/saga/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import type { BodyReader } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { checkEventQuery, type EventLog, selectEvents } from '../../../runtime/events/index.js';
+import { groupOf, previousRelease } from '../../../protocols/metadata/index.ts';
+import { addSagaCounts, type SagaMeter } from '../../../protocols/saga/index.ts';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import type { BodyReader } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { checkEventQuery, type EventLog, selectEvents } from '../../../runtime/events/index.ts';
 import {
   type Clock,
   type FramePort,
@@ -13,15 +13,15 @@ import {
   nodeClock,
   packageVersion,
   type Runtime,
-} from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+} from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   type CallMeter,
   checkedGivenUp,
   checkedQuestion,
   type Observable,
-} from '../../../runtime/slo/index.js';
-import { isReserved } from '../../../storage/state/index.js';
+} from '../../../runtime/slo/index.ts';
+import { isReserved } from '../../../storage/state/index.ts';
 import {
   type ArchiveProgress,
   type ComparisonRequest,
@@ -36,28 +36,28 @@ import {
   type ShardService,
   type StaleValue,
   type TransactionCommit,
-} from '../../../store/contract/index.js';
-import type { SnapshotPins } from '../../../store/scans/index.js';
-import { Answerer, type Handlers } from '../../frames/index.js';
-import type { CallPolicy, ClientShares } from '../../resilience/index.js';
-import type { CertificateIdentity } from '../../security/index.js';
-import { checkClientCall, checkClientTargets } from '../access/client-writes.js';
-import { ConfinedCalls } from '../access/confined-calls.js';
-import type { ConfinedOwners } from '../access/confined-owners.js';
-import { CallCheck, noGuard, type SessionGuard } from '../access/session-guard.js';
-import { operationTargets } from '../calls/arguments.js';
-import { handlersOf } from '../calls/binding.js';
-import { checkingManifests, checkManifest } from '../calls/manifest-check.js';
-import { type NodeIdentity, nodeGreeting } from '../calls/node-identity.js';
-import { methodOf, methods } from '../calls/table.js';
-import { ServedCalls } from '../server/served-calls.js';
-import { clusterValueHandlers, fragmentHandlers } from '../server/served-values.js';
-import { ClientLeases } from './client-leases.js';
-import { NodeLoad, SessionAdmission } from './node-load.js';
-import { coordinatorHandlers, type Drains } from './served-coordinator.js';
-import { relayHandlers } from './served-relay.js';
-import { joinHandlers, type ServedReplica, servedReplica, shardHandlers } from './served-shard.js';
-import { SessionAnswers } from './session-answers.js';
+} from '../../../store/contract/index.ts';
+import type { SnapshotPins } from '../../../store/scans/index.ts';
+import { Answerer, type Handlers } from '../../frames/index.ts';
+import type { CallPolicy, ClientShares } from '../../resilience/index.ts';
+import type { CertificateIdentity } from '../../security/index.ts';
+import { checkClientCall, checkClientTargets } from '../access/client-writes.ts';
+import { ConfinedCalls } from '../access/confined-calls.ts';
+import type { ConfinedOwners } from '../access/confined-owners.ts';
+import { CallCheck, noGuard, type SessionGuard } from '../access/session-guard.ts';
+import { operationTargets } from '../calls/arguments.ts';
+import { handlersOf } from '../calls/binding.ts';
+import { checkingManifests, checkManifest } from '../calls/manifest-check.ts';
+import { type NodeIdentity, nodeGreeting } from '../calls/node-identity.ts';
+import { methodOf, methods } from '../calls/table.ts';
+import { ServedCalls } from '../server/served-calls.ts';
+import { clusterValueHandlers, fragmentHandlers } from '../server/served-values.ts';
+import { ClientLeases } from './client-leases.ts';
+import { NodeLoad, SessionAdmission } from './node-load.ts';
+import { coordinatorHandlers, type Drains } from './served-coordinator.ts';
+import { relayHandlers } from './served-relay.ts';
+import { joinHandlers, type ServedReplica, servedReplica, shardHandlers } from './served-shard.ts';
+import { SessionAnswers } from './session-answers.ts';
 
 export interface ServedNodeDeps extends Pick<Runtime, 'timers'> {
   /** The clock by which values expire. Default: that of this machine. */

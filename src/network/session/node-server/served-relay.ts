@@ -11,19 +11,19 @@ import {
   malformed,
   ThemisError,
   Waiters,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { FramePort } from '../../../runtime/io/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { FramePort } from '../../../runtime/io/index.ts';
 import {
   type Handlers,
   RefusedCalls,
   type Resource,
   type Resources,
   withGreeting,
-} from '../../frames/index.js';
-import type { ClientShare, ShareHolding } from '../../resilience/index.js';
-import { CallCheck, type SessionGuard } from '../access/session-guard.js';
-import { handlersOf } from '../calls/binding.js';
+} from '../../frames/index.ts';
+import type { ClientShare, ShareHolding } from '../../resilience/index.ts';
+import { CallCheck, type SessionGuard } from '../access/session-guard.ts';
+import { handlersOf } from '../calls/binding.ts';
 
 export function relayHandlers(
   openPeer: (node: number) => FramePort,

@@ -1,9 +1,9 @@
 /** Answers the calls that only a shard of a cluster has: writes, pauses, commits, moves of slots. */
 
-import { isThemisError, malformed, probe } from '../../../runtime/base/index.js';
-import { bodyOf } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { StoreCursor } from '../../../storage/state/index.js';
+import { isThemisError, malformed, probe } from '../../../runtime/base/index.ts';
+import { bodyOf } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { StoreCursor } from '../../../storage/state/index.ts';
 import {
   type JoiningNode,
   type JoinRangesRequest,
@@ -18,12 +18,12 @@ import {
   type ShardService,
   type ShortRange,
   type WitnessAnswer,
-} from '../../../store/contract/index.js';
-import type { Handlers, Resource } from '../../frames/index.js';
-import { handlersOf, serviceHandlers } from '../calls/binding.js';
-import * as codecs from '../calls/codecs.js';
-import { methods } from '../calls/table.js';
-import type { ServedCalls, ServedShard } from '../server/served-calls.js';
+} from '../../../store/contract/index.ts';
+import type { Handlers, Resource } from '../../frames/index.ts';
+import { handlersOf, serviceHandlers } from '../calls/binding.ts';
+import * as codecs from '../calls/codecs.ts';
+import { methods } from '../calls/table.ts';
+import type { ServedCalls, ServedShard } from '../server/served-calls.ts';
 
 /** Room for the flags and the two lengths of an encoded entry. */
 const entryHeadBytes = 8;

@@ -3,14 +3,14 @@
  * watches reserve `answers` before they are made. Output of any kind that the client leaves unread
  * counts as `unreadAnswers`, and its further reads wait. The session ends only if that row is full.
  */
-import { Deferred, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { type BodyReader, bodyReader } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.js';
-import type { Answerer, Handler, PendingAnswer } from '../../frames/index.js';
-import type { ClientShare, ShareHolding } from '../../resilience/index.js';
-import type { SessionMethod } from '../calls/table.js';
-import { type AnswerBody, ReadWindow } from './read-window.js';
+import { Deferred, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { type BodyReader, bodyReader } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.ts';
+import type { Answerer, Handler, PendingAnswer } from '../../frames/index.ts';
+import type { ClientShare, ShareHolding } from '../../resilience/index.ts';
+import type { SessionMethod } from '../calls/table.ts';
+import { type AnswerBody, ReadWindow } from './read-window.ts';
 
 export class SessionAnswers {
   readonly #answerer: () => Answerer;

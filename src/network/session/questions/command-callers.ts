@@ -3,9 +3,9 @@
  * would cut off their calls: it first serves its callers until they finish, and makes new callers
  * wait for its exit.
  */
-import { ThemisError, Waiters } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { keepProcessAlive, nodeTimers, pause, within } from '../../../runtime/io/index.js';
+import { ThemisError, Waiters } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { keepProcessAlive, nodeTimers, pause, within } from '../../../runtime/io/index.ts';
 
 const timers = nodeTimers();
 const callers = new Set<object>();

@@ -1,14 +1,14 @@
 /** Rare calls about a whole store. They share the method `ask`, and travel as JSON. */
 
-import { featureLevel } from '../../../protocols/metadata/index.js';
-import { keyOf } from '../../../protocols/transaction/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { checkEventQuery, type EventQuery } from '../../../runtime/events/index.js';
-import { type FramePort, packageVersion } from '../../../runtime/io/index.js';
-import { checkedQuestion, type SloQuestion } from '../../../runtime/slo/index.js';
-import type { PublicStore } from '../../../store/contract/index.js';
-import { greetCaller, restCaller } from './command-callers.js';
-import { answerUnfinished } from './unfinished-of.js';
+import { featureLevel } from '../../../protocols/metadata/index.ts';
+import { keyOf } from '../../../protocols/transaction/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { checkEventQuery, type EventQuery } from '../../../runtime/events/index.ts';
+import { type FramePort, packageVersion } from '../../../runtime/io/index.ts';
+import { checkedQuestion, type SloQuestion } from '../../../runtime/slo/index.ts';
+import type { PublicStore } from '../../../store/contract/index.ts';
+import { greetCaller, restCaller } from './command-callers.ts';
+import { answerUnfinished } from './unfinished-of.ts';
 
 export interface Greeting {
   /** The package version. */

@@ -5,9 +5,9 @@ import {
   type TransactionListing,
   type TransactionListOptions,
   type UnfinishedTransactions,
-} from '../../../protocols/transaction/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { PublicStore } from '../../../store/contract/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { PublicStore } from '../../../store/contract/index.ts';
 
 /** The unfinished transactions of a store that another process has open. */
 export function remoteUnfinished(

@@ -2,10 +2,10 @@
  * The state of one served connection, and the calls that a node and the process of a store both
  * answer: reads, watches, leases and chunks.
  */
-import type { LeaseArbitration } from '../../../protocols/leases/index.js';
-import { assert, harmless, type KeyRange, malformed } from '../../../runtime/base/index.js';
-import { filtered, type StoreCursor, type StoreEntry } from '../../../storage/state/index.js';
-import type { ReadPoint, ShardService } from '../../../store/contract/index.js';
+import type { LeaseArbitration } from '../../../protocols/leases/index.ts';
+import { assert, harmless, type KeyRange, malformed } from '../../../runtime/base/index.ts';
+import { filtered, type StoreCursor, type StoreEntry } from '../../../storage/state/index.ts';
+import type { ReadPoint, ShardService } from '../../../store/contract/index.ts';
 import {
   type LeaseKind,
   PageQueue,
@@ -13,17 +13,17 @@ import {
   PinnedCursor,
   type SnapshotPin,
   type SnapshotPins,
-} from '../../../store/scans/index.js';
-import { type Handlers, type Resource, Resources } from '../../frames/index.js';
-import { type ClientShare, unlimitedShare } from '../../resilience/index.js';
-import { handlersOf } from '../calls/binding.js';
-import { keysOnly, keyViews, point, values } from '../calls/codecs.js';
-import { methods } from '../calls/table.js';
-import type { SharedOwner } from '../questions/store-questions.js';
-import { type AdmitPage, ServedCursor } from './served-cursor.js';
-import { chunkHandlers } from './served-values.js';
-import { watchHandlers } from './served-watch.js';
-import { answerInSlices, hasManyKeys } from './sliced-reads.js';
+} from '../../../store/scans/index.ts';
+import { type Handlers, type Resource, Resources } from '../../frames/index.ts';
+import { type ClientShare, unlimitedShare } from '../../resilience/index.ts';
+import { handlersOf } from '../calls/binding.ts';
+import { keysOnly, keyViews, point, values } from '../calls/codecs.ts';
+import { methods } from '../calls/table.ts';
+import type { SharedOwner } from '../questions/store-questions.ts';
+import { type AdmitPage, ServedCursor } from './served-cursor.ts';
+import { chunkHandlers } from './served-values.ts';
+import { watchHandlers } from './served-watch.ts';
+import { answerInSlices, hasManyKeys } from './sliced-reads.ts';
 
 type SharedReads = 'getMany' | 'iterate' | 'hold' | 'release' | 'stat' | 'space' | 'changes';
 

@@ -1,13 +1,13 @@
 /** A cursor that a caller reads page by page. */
 
-import { assert, harmless, type KeyRange, KiB, SerialQueue } from '../../../runtime/base/index.js';
-import { BodyWriter } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { SlicePace } from '../../../runtime/io/index.js';
-import { BlobReference, omittedValue, type StoreEntry } from '../../../storage/state/index.js';
-import type { PinnedCursor } from '../../../store/scans/index.js';
-import type { Resource } from '../../frames/index.js';
-import { entry } from '../calls/codecs.js';
+import { assert, harmless, type KeyRange, KiB, SerialQueue } from '../../../runtime/base/index.ts';
+import { BodyWriter } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { SlicePace } from '../../../runtime/io/index.ts';
+import { BlobReference, omittedValue, type StoreEntry } from '../../../storage/state/index.ts';
+import type { PinnedCursor } from '../../../store/scans/index.ts';
+import type { Resource } from '../../frames/index.ts';
+import { entry } from '../calls/codecs.ts';
 
 /** Most entries of one read from the store. */
 const entriesMax = 1_000;

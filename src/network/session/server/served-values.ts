@@ -1,12 +1,12 @@
 /** Answers the calls about values that travel in chunks, and about the fragments of large values. */
 
-import { harmless, malformed, ThemisError, Waiters } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ServedFragments, ServedValues } from '../../../store/contract/index.js';
-import type { SnapshotPin } from '../../../store/scans/index.js';
-import type { Handlers, Resource, Resources } from '../../frames/index.js';
-import { handlersOf } from '../calls/binding.js';
-import { StripedValue, type ValueCaller } from './striped-value.js';
+import { harmless, malformed, ThemisError, Waiters } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ServedFragments, ServedValues } from '../../../store/contract/index.ts';
+import type { SnapshotPin } from '../../../store/scans/index.ts';
+import type { Handlers, Resource, Resources } from '../../frames/index.ts';
+import { handlersOf } from '../calls/binding.ts';
+import { StripedValue, type ValueCaller } from './striped-value.ts';
 
 /** Chunks of values that are open under a number. */
 export function chunkHandlers(resources: Resources): Handlers {

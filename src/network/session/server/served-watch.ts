@@ -1,17 +1,17 @@
 /** Answers the calls of watches. */
-import { invalid, type KeyRange, malformed } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ShardService } from '../../../store/contract/index.js';
+import { invalid, type KeyRange, malformed } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ShardService } from '../../../store/contract/index.ts';
 import type {
   ChangeFeed,
   ChangeFollower,
   ChangePage,
   FollowedPage,
   SpanEdit,
-} from '../../../store/watch/index.js';
-import type { Handlers, Resource, Resources } from '../../frames/index.js';
-import type { ClientShare, ShareHolding } from '../../resilience/index.js';
-import { handlersOf } from '../calls/binding.js';
+} from '../../../store/watch/index.ts';
+import type { Handlers, Resource, Resources } from '../../frames/index.ts';
+import type { ClientShare, ShareHolding } from '../../resilience/index.ts';
+import { handlersOf } from '../calls/binding.ts';
 
 export function watchHandlers(
   shardOf: (shard: number) => Pick<ShardService, 'changes'>,

@@ -1,8 +1,8 @@
 /** Answers a read of many keys in slices: it decodes, reads and encodes a few keys in each. */
-import { type BodyReader, BodyWriter, bodyReader } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { inSlices, type SlicePace } from '../../../runtime/io/index.js';
-import * as codecs from '../calls/codecs.js';
+import { type BodyReader, BodyWriter, bodyReader } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { inSlices, type SlicePace } from '../../../runtime/io/index.ts';
+import * as codecs from '../calls/codecs.ts';
 
 type ReadKeys = (keys: Uint8Array[], keysOnly?: boolean) => Promise<(Buffer | undefined)[]>;
 

@@ -10,13 +10,13 @@
  * in any order never wait for each other without end. Only `#stripes` refers to their bytes; a
  * suspended generator would keep them alive.
  */
-import { harmless, must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { StripeRange } from '../../../storage/blob/index.js';
-import type { OpenValue } from '../../../store/contract/index.js';
-import type { Resource } from '../../frames/index.js';
-import type { ClientShare, ShareHolding } from '../../resilience/index.js';
+import { harmless, must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import type { StripeRange } from '../../../storage/blob/index.ts';
+import type { OpenValue } from '../../../store/contract/index.ts';
+import type { Resource } from '../../frames/index.ts';
+import type { ClientShare, ShareHolding } from '../../resilience/index.ts';
 
 export interface ValueCaller {
   readonly share: ClientShare;

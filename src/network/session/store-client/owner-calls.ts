@@ -9,21 +9,21 @@
  * Step 3 is final, because the next owner has the folder's lock: the former one logs nothing more.
  */
 
-import { nameOf } from '../../../protocols/transaction/index.js';
+import { nameOf } from '../../../protocols/transaction/index.ts';
 import {
   assert,
   Deferred,
   harmless,
   isThemisError,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Runtime, TimerHandle } from '../../../runtime/io/index.js';
-import type { Latch, WriteOperation } from '../../../store/writes/index.js';
-import { type Caller, OpenCalls } from '../../frames/index.js';
-import { methods } from '../calls/table.js';
-import { StoreConnection } from './store-connection.js';
-import { WriteReceipts } from './write-receipts.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Runtime, TimerHandle } from '../../../runtime/io/index.ts';
+import type { Latch, WriteOperation } from '../../../store/writes/index.ts';
+import { type Caller, OpenCalls } from '../../frames/index.ts';
+import { methods } from '../calls/table.ts';
+import { StoreConnection } from './store-connection.ts';
+import { WriteReceipts } from './write-receipts.ts';
 
 export interface FoundOwner {
   readonly caller: Caller;

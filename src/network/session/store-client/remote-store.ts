@@ -1,14 +1,14 @@
 /** A whole store behind a connection: `Themis` uses it like a local store. */
 
-import type { LeaseArbitration } from '../../../protocols/leases/index.js';
-import { featureLevel } from '../../../protocols/metadata/index.js';
-import { ReportedSagas, silentSagaMeter } from '../../../protocols/saga/index.js';
+import type { LeaseArbitration } from '../../../protocols/leases/index.ts';
+import { featureLevel } from '../../../protocols/metadata/index.ts';
+import { ReportedSagas, silentSagaMeter } from '../../../protocols/saga/index.ts';
 import {
   isInOrderedSublevel,
   nameOf,
   type Transactions,
   type UnfinishedTransactions,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 import {
   harmless,
   isBytes,
@@ -16,18 +16,18 @@ import {
   type KeyRange,
   ThemisError,
   type ThemisEvent,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventQuery } from '../../../runtime/events/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventQuery } from '../../../runtime/events/index.ts';
 import {
   keepProcessAlive,
   nodeClock,
   nodeTimers,
   runTimers,
   within,
-} from '../../../runtime/io/index.js';
-import { type Measurements, type SloQuestion, unmeasured } from '../../../runtime/slo/index.js';
-import type { ByteRange, RepairJob, RepairRequest } from '../../../storage/blob/index.js';
+} from '../../../runtime/io/index.ts';
+import { type Measurements, type SloQuestion, unmeasured } from '../../../runtime/slo/index.ts';
+import type { ByteRange, RepairJob, RepairRequest } from '../../../storage/blob/index.ts';
 import {
   type BlobReference,
   type EntryVisitor,
@@ -35,7 +35,7 @@ import {
   runsKey,
   type StateQuery,
   type StoreCursor,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import type {
   BlobSource,
   Health,
@@ -46,16 +46,16 @@ import type {
   StoreSpace,
   StoreStatus,
   ValueStat,
-} from '../../../store/contract/index.js';
-import { JoinTries, SnapshotPins, WaitingCursor } from '../../../store/scans/index.js';
-import { noDevices } from '../../../store/values/index.js';
+} from '../../../store/contract/index.ts';
+import { JoinTries, SnapshotPins, WaitingCursor } from '../../../store/scans/index.ts';
+import { noDevices } from '../../../store/values/index.ts';
 import {
   type ChangeFeed,
   logsOfOne,
   positionInvalid,
   type StoreWatches,
   Watches,
-} from '../../../store/watch/index.js';
+} from '../../../store/watch/index.ts';
 import {
   CommandRunner,
   type Commands,
@@ -67,23 +67,23 @@ import {
   transactCommand,
   type WriteHooks,
   type WriteOperation,
-} from '../../../store/writes/index.js';
-import type { Caller } from '../../frames/index.js';
-import { closeResource } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
-import { remoteArbiter } from '../client/remote-coordinator.js';
-import { holdersOfBlobs } from '../client/remote-cursor.js';
-import { type ConnectionHold, noSyncReads, type RemoteReads } from '../client/remote-reads.js';
-import { begunChunks, sendChunks } from '../client/remote-values.js';
+} from '../../../store/writes/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { closeResource } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
+import { remoteArbiter } from '../client/remote-coordinator.ts';
+import { holdersOfBlobs } from '../client/remote-cursor.ts';
+import { type ConnectionHold, noSyncReads, type RemoteReads } from '../client/remote-reads.ts';
+import { begunChunks, sendChunks } from '../client/remote-values.ts';
 import type {
   CallerTraits,
   Greeting,
   QuestionAnswer,
   QuestionArgument,
   QuestionName,
-} from '../questions/store-questions.js';
-import { remoteUnfinished } from '../questions/unfinished-of.js';
-import type { ReadScope, StoreLink } from './store-link.js';
+} from '../questions/store-questions.ts';
+import { remoteUnfinished } from '../questions/unfinished-of.ts';
+import type { ReadScope, StoreLink } from './store-link.ts';
 
 const newest: ReadPoint = { kind: 'newest' };
 

@@ -1,11 +1,11 @@
 /** A cursor of a shared handle. Until its first page, it can begin again at the next owner. */
 
-import { harmless, type KeyRange } from '../../../runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../../storage/state/index.js';
-import type { Latch } from '../../../store/writes/index.js';
-import type { RemoteCursor } from '../client/remote-cursor.js';
-import type { RemoteReads } from '../client/remote-reads.js';
-import type { StoreLink } from './store-link.js';
+import { harmless, type KeyRange } from '../../../runtime/base/index.ts';
+import type { StoreCursor, StoreEntry } from '../../../storage/state/index.ts';
+import type { Latch } from '../../../store/writes/index.ts';
+import type { RemoteCursor } from '../client/remote-cursor.ts';
+import type { RemoteReads } from '../client/remote-reads.ts';
+import type { StoreLink } from './store-link.ts';
 
 interface OpenedCursor {
   readonly connection: RemoteReads;

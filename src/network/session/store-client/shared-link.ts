@@ -9,13 +9,13 @@ import {
   versionLost,
   withCommit,
   writeConflict,
-} from '../../../protocols/transaction/index.js';
-import { type KeyRange, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Clock, keepAlivePause, type Runtime } from '../../../runtime/io/index.js';
-import { Runs, type StoreCursor } from '../../../storage/state/index.js';
-import type { ArchiveStatus } from '../../../store/contract/index.js';
-import { commitsOf } from '../../../store/watch/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { type KeyRange, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Clock, keepAlivePause, type Runtime } from '../../../runtime/io/index.ts';
+import { Runs, type StoreCursor } from '../../../storage/state/index.ts';
+import type { ArchiveStatus } from '../../../store/contract/index.ts';
+import { commitsOf } from '../../../store/watch/index.ts';
 import {
   type CommandOutcome,
   copyOf,
@@ -29,12 +29,12 @@ import {
   sumsLost,
   type WriteOperation,
   writesOf,
-} from '../../../store/writes/index.js';
-import { methods } from '../calls/table.js';
-import { type FoundOwner, OwnerCalls, type OwnerCallsDeps } from './owner-calls.js';
-import { ask } from './remote-store.js';
-import { ReopenedCursor } from './reopened-cursor.js';
-import type { OwnerCall, ReadScope, StoreLink } from './store-link.js';
+} from '../../../store/writes/index.ts';
+import { methods } from '../calls/table.ts';
+import { type FoundOwner, OwnerCalls, type OwnerCallsDeps } from './owner-calls.ts';
+import { ask } from './remote-store.ts';
+import { ReopenedCursor } from './reopened-cursor.ts';
+import type { OwnerCall, ReadScope, StoreLink } from './store-link.ts';
 
 const pollMs = 50;
 

@@ -3,18 +3,18 @@
  * client of nodes (versioned-attempt.ts); served-leaders.ts answers their calls.
  */
 
-import type { KeyShards } from '../../../protocols/metadata/index.js';
+import type { KeyShards } from '../../../protocols/metadata/index.ts';
 import {
   type RemoteShards,
   TransactionRunner,
   versionedAttempts,
-} from '../../../protocols/transaction/index.js';
-import { keepProcessAlive, nodeTimers } from '../../../runtime/io/index.js';
-import type { Caller } from '../../frames/index.js';
-import { closeResource, keepResource } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
-import { RemoteCursor } from '../client/remote-cursor.js';
-import { RemoteReads } from '../client/remote-reads.js';
+} from '../../../protocols/transaction/index.ts';
+import { keepProcessAlive, nodeTimers } from '../../../runtime/io/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { closeResource, keepResource } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
+import { RemoteCursor } from '../client/remote-cursor.ts';
+import { RemoteReads } from '../client/remote-reads.ts';
 
 /** Invariant: an attempt uses one connection, so no later owner validates its reads. */
 export class StoreConnection extends RemoteReads {

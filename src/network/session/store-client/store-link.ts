@@ -1,15 +1,15 @@
 /** How the calls of a RemoteStore reach the process that has the store open. */
 
-import type { KeyShards } from '../../../protocols/metadata/index.js';
-import type { Transactions } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { nodeTimers } from '../../../runtime/io/index.js';
-import type { StoreCursor } from '../../../storage/state/index.js';
-import { OrderedWrites, type SendSteps, type WriteOperation } from '../../../store/writes/index.js';
-import type { Caller } from '../../frames/index.js';
-import { methods } from '../calls/table.js';
-import type { RemoteReads } from '../client/remote-reads.js';
-import { StoreConnection } from './store-connection.js';
+import type { KeyShards } from '../../../protocols/metadata/index.ts';
+import type { Transactions } from '../../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { nodeTimers } from '../../../runtime/io/index.ts';
+import type { StoreCursor } from '../../../storage/state/index.ts';
+import { OrderedWrites, type SendSteps, type WriteOperation } from '../../../store/writes/index.ts';
+import type { Caller } from '../../frames/index.ts';
+import { methods } from '../calls/table.ts';
+import type { RemoteReads } from '../client/remote-reads.ts';
+import { StoreConnection } from './store-connection.ts';
 
 /** A call on one connection. */
 export type OwnerCall<T> = (connection: RemoteReads) => Promise<T>;

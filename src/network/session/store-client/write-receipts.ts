@@ -6,11 +6,11 @@
  *
  *   | writeReceiptsStart | name, 8 bytes | number, 6 bytes, big-endian |
  */
-import { bufferOf, must, smallBytes } from '../../../runtime/base/index.js';
-import type { RandomStream } from '../../../runtime/io/index.js';
-import { writeReceiptsStart } from '../../../storage/state/index.js';
-import { commitsOf, type FeedPosition } from '../../../store/watch/index.js';
-import type { RemoteReads } from '../client/remote-reads.js';
+import { bufferOf, must, smallBytes } from '../../../runtime/base/index.ts';
+import type { RandomStream } from '../../../runtime/io/index.ts';
+import { writeReceiptsStart } from '../../../storage/state/index.ts';
+import { commitsOf, type FeedPosition } from '../../../store/watch/index.ts';
+import type { RemoteReads } from '../client/remote-reads.ts';
 
 const nameBytes = 8;
 const numberBytes = 6;

@@ -1,9 +1,9 @@
 /** Counts the calls that a store serves over connections towards its objectives. */
 
-import { type KindNumber, kinds, untimed } from '../../../runtime/slo/index.js';
-import { isReserved, isUserRead, isUserScan, readThrough } from '../../../storage/state/index.js';
-import type { PublicStore } from '../../../store/contract/index.js';
-import type { WriteOperation } from '../../../store/writes/index.js';
+import { type KindNumber, kinds, untimed } from '../../../runtime/slo/index.ts';
+import { isReserved, isUserRead, isUserScan, readThrough } from '../../../storage/state/index.ts';
+import type { PublicStore } from '../../../store/contract/index.ts';
+import type { WriteOperation } from '../../../store/writes/index.ts';
 
 /** The members of a store that calls with keys reach. */
 export type ServedStore = Pick<

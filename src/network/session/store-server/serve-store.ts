@@ -1,33 +1,33 @@
 /** Answers the calls of another process with the store that this one has open. */
 
-import { addSagaCounts } from '../../../protocols/saga/index.js';
-import { ThemisError, Waiters } from '../../../runtime/base/index.js';
-import { type FramePort, nodeTimers, packageVersion } from '../../../runtime/io/index.js';
-import { type CallTimer, unmeasured, untimed } from '../../../runtime/slo/index.js';
-import type { RepairJob } from '../../../storage/blob/index.js';
+import { addSagaCounts } from '../../../protocols/saga/index.ts';
+import { ThemisError, Waiters } from '../../../runtime/base/index.ts';
+import { type FramePort, nodeTimers, packageVersion } from '../../../runtime/io/index.ts';
+import { type CallTimer, unmeasured, untimed } from '../../../runtime/slo/index.ts';
+import type { RepairJob } from '../../../storage/blob/index.ts';
 import {
   BlobReference,
   isReserved,
   JoinedCopies,
   omittedValues,
-} from '../../../storage/state/index.js';
-import type { PublicStore, ScanPoint, ShardCommand } from '../../../store/contract/index.js';
-import type { ChangeFeed } from '../../../store/watch/index.js';
+} from '../../../storage/state/index.ts';
+import type { PublicStore, ScanPoint, ShardCommand } from '../../../store/contract/index.ts';
+import type { ChangeFeed } from '../../../store/watch/index.ts';
 import {
   type CommandOutcome,
   checkKey,
   commandKind,
   StreamSource,
-} from '../../../store/writes/index.js';
-import { Answerer, type Handlers, type Resource } from '../../frames/index.js';
-import { handlersOf } from '../calls/binding.js';
-import { methods } from '../calls/table.js';
-import { removeCaller } from '../questions/command-callers.js';
-import { type QuestionName, questions, type SharedOwner } from '../questions/store-questions.js';
-import { ServedCalls, type ServedShard } from '../server/served-calls.js';
-import { ArrivingValue, ServedValue } from '../server/served-values.js';
-import { countedStore, type ServedStore } from './counted-store.js';
-import { leaderHandlers } from './served-leaders.js';
+} from '../../../store/writes/index.ts';
+import { Answerer, type Handlers, type Resource } from '../../frames/index.ts';
+import { handlersOf } from '../calls/binding.ts';
+import { methods } from '../calls/table.ts';
+import { removeCaller } from '../questions/command-callers.ts';
+import { type QuestionName, questions, type SharedOwner } from '../questions/store-questions.ts';
+import { ServedCalls, type ServedShard } from '../server/served-calls.ts';
+import { ArrivingValue, ServedValue } from '../server/served-values.ts';
+import { countedStore, type ServedStore } from './counted-store.ts';
+import { leaderHandlers } from './served-leaders.ts';
 
 const timers = nodeTimers();
 

@@ -1,13 +1,13 @@
 /** Answers the calls of transactions that run in another process: see store-connection.ts. */
 
-import { nameOf, type ShardPart } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { readBy, type StoreCursor } from '../../../storage/state/index.js';
-import type { ServedLeaders } from '../../../store/contract/index.js';
-import { WaitingCursor } from '../../../store/scans/index.js';
-import type { Handlers } from '../../frames/index.js';
-import { handlersOf } from '../calls/binding.js';
-import type { ServedCalls } from '../server/served-calls.js';
+import { nameOf, type ShardPart } from '../../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { readBy, type StoreCursor } from '../../../storage/state/index.ts';
+import type { ServedLeaders } from '../../../store/contract/index.ts';
+import { WaitingCursor } from '../../../store/scans/index.ts';
+import type { Handlers } from '../../frames/index.ts';
+import { handlersOf } from '../calls/binding.ts';
+import type { ServedCalls } from '../server/served-calls.ts';
 
 export function leaderHandlers(leaders: ServedLeaders, calls: ServedCalls): Handlers {
   const { queues } = leaders;

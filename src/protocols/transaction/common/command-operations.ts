@@ -14,7 +14,7 @@ import {
   writeCommandHeader,
   writeExpiringOperation,
   writeOperation,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 
 export type CommandOperation =
   /** For a blob, `value` is the manifest of its fragments. */

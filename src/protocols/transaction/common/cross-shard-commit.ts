@@ -1,6 +1,6 @@
 /** A commit over several shards, and the steps that the coordinators of all protocols share. */
-import { harmless, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import type { VotingAnswer, VotingMessage } from './voting-messages.js';
+import { harmless, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import type { VotingAnswer, VotingMessage } from './voting-messages.ts';
 
 export type ProtocolName = 'two-phase' | 'three-phase' | 'percolator';
 

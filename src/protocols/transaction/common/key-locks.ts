@@ -11,11 +11,11 @@
  * Writes and new locks also wait for earlier claims on their keys, so that no writer starves.
  */
 
-import { assert, type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
-import { orderKeyOf, withOrderKeys } from './ordered-keys.js';
-import type { Reads } from './recent-writes.js';
+import { assert, type KeyRange, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { isInRange, isInSpans, joined, type KeySpan } from './key-span.ts';
+import { orderKeyOf, withOrderKeys } from './ordered-keys.ts';
+import type { Reads } from './recent-writes.ts';
 
 export interface LockedKeys {
   readonly writes: readonly string[];

@@ -3,8 +3,8 @@
  * maps and sets.
  */
 
-import { bufferOf, type KeyRange, lowerBound } from '../../../runtime/base/index.js';
-import { type Codec, fields, orNull } from '../../../runtime/codec/index.js';
+import { bufferOf, type KeyRange, lowerBound } from '../../../runtime/base/index.ts';
+import { type Codec, fields, orNull } from '../../../runtime/codec/index.ts';
 
 /** All keys from `low` to `high`, both included; a null `high` is unbounded. */
 export interface KeySpan {

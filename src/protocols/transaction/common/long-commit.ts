@@ -5,11 +5,11 @@
  * and its links for seconds. So the coordinator runs each step in waves, and other calls pass
  * between two waves. The shards wait longer before they take such a commit for abandoned.
  */
-import { assert } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Timers, within } from '../../../runtime/io/index.js';
-import { type CommandOperation, commandBytesOf } from './command-operations.js';
-import { type CommittingShard, isRefused } from './cross-shard-commit.js';
+import { assert } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Timers, within } from '../../../runtime/io/index.ts';
+import { type CommandOperation, commandBytesOf } from './command-operations.ts';
+import { type CommittingShard, isRefused } from './cross-shard-commit.ts';
 
 /** The work of a part, in bytes. `readKeys`: the number of keys that it has read. */
 export function weightOf(operations: readonly CommandOperation[], readKeys: number): number {

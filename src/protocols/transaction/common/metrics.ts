@@ -2,7 +2,7 @@
  * Metrics of cross-shard transactions, counted by the leader of each one's home shard. Transaction
  * names are unbounded, so they are not labels.
  */
-import { logLinearBounds, type MetricsArena } from '../../../runtime/telemetry/index.js';
+import { logLinearBounds, type MetricsArena } from '../../../runtime/telemetry/index.ts';
 
 /** `refused`: a key was locked or had changed. `abandoned`: its coordinator was gone or too slow. */
 export type AbortReason = 'refused' | 'abandoned';

@@ -7,8 +7,8 @@
  * locks the sublevel's *order key* too, and other writes of the sublevel wait for that key. The key
  * is never written or logged: a new leader derives it from the part's writes.
  */
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { isAboveRange, spanOf } from './key-span.js';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { isAboveRange, spanOf } from './key-span.ts';
 
 /** Like a hash tag, it has the first opening brace of a key. `!` is the separator of sublevels. */
 const sublevelInBraces = /^[^{]*!\{[^}]+\}(?=!)/;

@@ -11,10 +11,10 @@
  * Expiries that a turn has held up take effect with its commit (participant/leader-turns.ts). They
  * count as a write of the turn's ranges at that version.
  */
-import { assert } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { PendingIndex, PendingKey } from '../../../storage/state/index.js';
-import { isInSpans, joined, type KeySpan, nameOf, overlaps } from './key-span.js';
+import { assert } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { PendingIndex, PendingKey } from '../../../storage/state/index.ts';
+import { isInSpans, joined, type KeySpan, nameOf, overlaps } from './key-span.ts';
 
 export interface Reads {
   readonly keys: Iterable<string>;

@@ -20,7 +20,7 @@
  * command. Once its operations are applied, `committed` is rewritten without them.
  */
 
-import { bufferOf, type KeyRange, smallBytes, ThemisError } from '../../../runtime/base/index.js';
+import { bufferOf, type KeyRange, smallBytes, ThemisError } from '../../../runtime/base/index.ts';
 import {
   BodyWriter,
   bodyReader,
@@ -30,19 +30,19 @@ import {
   lastBytes,
   listOf,
   varint,
-} from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { transactionKeysStart } from '../../../storage/state/index.js';
+} from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { transactionKeysStart } from '../../../storage/state/index.ts';
 import {
   type CommandOperation,
   commandBytesOf,
   readCommand,
   writeCommand,
-} from './command-operations.js';
-import { keyName, keySpan } from './key-span.js';
-import type { Reads } from './recent-writes.js';
-import type { ParticipantPosition, Vote } from './voting-messages.js';
-import { position, vote } from './voting-wire.js';
+} from './command-operations.ts';
+import { keyName, keySpan } from './key-span.ts';
+import type { Reads } from './recent-writes.ts';
+import type { ParticipantPosition, Vote } from './voting-messages.ts';
+import { position, vote } from './voting-wire.ts';
 
 type OperationList = readonly CommandOperation[];
 

@@ -5,10 +5,10 @@
  * Each write has its own check, which runs when the command is proposed and may refuse that write.
  * If the log has no room for the command, each write is proposed separately and waits for room.
  */
-import { assert } from '../../../runtime/base/index.js';
-import { queueMicrotask } from '../../../runtime/io/index.js';
-import { type CommandOperation, commandOperationBytes } from './command-operations.js';
-import type { WriteCheck } from './write-check.js';
+import { assert } from '../../../runtime/base/index.ts';
+import { queueMicrotask } from '../../../runtime/io/index.ts';
+import { type CommandOperation, commandOperationBytes } from './command-operations.ts';
+import type { WriteCheck } from './write-check.ts';
 
 export interface TickWritesDeps {
   readonly write: (operations: readonly CommandOperation[], check: WriteCheck) => Promise<void>;

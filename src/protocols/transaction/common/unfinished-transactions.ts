@@ -2,10 +2,10 @@
  * Unfinished cross-shard transactions, assembled from each shard's parts. Shards are read at
  * different times, so the list is not a snapshot.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { RunDeadline, type Timers, within } from '../../../runtime/io/index.js';
-import type { ProtocolName } from './cross-shard-commit.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { RunDeadline, type Timers, within } from '../../../runtime/io/index.ts';
+import type { ProtocolName } from './cross-shard-commit.ts';
 
 /** One shard's part of a transaction. */
 export interface TransactionPart {

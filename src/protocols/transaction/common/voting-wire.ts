@@ -1,14 +1,14 @@
 /** Encoding of three-phase messages, answers and votes. */
-import { ThemisError } from '../../../runtime/base/index.js';
-import { type Codec, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { type Codec, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import type {
   CommitVerdict,
   ParticipantPosition,
   Vote,
   VotingAnswer,
   VotingMessage,
-} from './voting-messages.js';
+} from './voting-messages.ts';
 
 const verdict: Codec<CommitVerdict> = {
   write: (body, value) => body.u8(value === 'commit' ? 1 : 0),

@@ -1,5 +1,5 @@
 /** The conditions of a write that commits a transaction. */
-import type { KeySpan } from './key-span.js';
+import type { KeySpan } from './key-span.ts';
 
 /** Values of one shard that a commit has read, and whose expiries its turn holds up. */
 export interface HeldExpiries {

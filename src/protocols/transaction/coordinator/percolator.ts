@@ -10,7 +10,7 @@
  * record of a transaction never will log a part, and needs no abort record.
  */
 
-import { breakAt } from '../../../runtime/base/index.js';
+import { breakAt } from '../../../runtime/base/index.ts';
 import {
   abortAll,
   type CrossShardCommit,
@@ -19,7 +19,7 @@ import {
   leftToRecovery,
   nothingWritten,
   type StagingShard,
-} from '../common/cross-shard-commit.js';
+} from '../common/cross-shard-commit.ts';
 
 export async function commitInOneRound(commit: CrossShardCommit<StagingShard>): Promise<void> {
   const { name, home, others } = commit;

@@ -9,22 +9,22 @@
  * No shard prepares before all have locked. So a shard that has lost its lock never prepares, and
  * needs no abort record.
  */
-import { breakAt, ThemisError } from '../../../runtime/base/index.js';
+import { breakAt, ThemisError } from '../../../runtime/base/index.ts';
 import {
   allEnded,
   type CommittingShard,
   type CrossShardCommit,
   leftToRecovery,
   nothingWritten,
-} from '../common/cross-shard-commit.js';
+} from '../common/cross-shard-commit.ts';
 import {
   coordinatorNumber,
   outcomeQuestion,
   type VotingAnswer,
   type VotingMessage,
-} from '../common/voting-messages.js';
-import { answersOf, elect, isLogged, type Voters } from '../three-phase/recovery.js';
-import { commitOverShards } from './two-phase.js';
+} from '../common/voting-messages.ts';
+import { answersOf, elect, isLogged, type Voters } from '../three-phase/recovery.ts';
+import { commitOverShards } from './two-phase.ts';
 
 /** With fewer shards a majority needs all of them, so two-phase commit is used. */
 const shardsMin = 3;

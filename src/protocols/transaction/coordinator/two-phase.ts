@@ -11,7 +11,7 @@
  * A failure before step 2 aborts the attempt, and the shards release their locks.
  */
 
-import { breakAt } from '../../../runtime/base/index.js';
+import { breakAt } from '../../../runtime/base/index.ts';
 import {
   abortAll,
   allEnded,
@@ -20,7 +20,7 @@ import {
   isNeverLogged,
   leftToRecovery,
   nothingWritten,
-} from '../common/cross-shard-commit.js';
+} from '../common/cross-shard-commit.ts';
 
 export async function commitOverShards(commit: CrossShardCommit): Promise<void> {
   const { name, home, others } = commit;

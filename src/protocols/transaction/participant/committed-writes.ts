@@ -4,11 +4,11 @@
  * staged part is committed if all of its shards have staged it. For three-phase commit see
  * three-phase/voted-commits.ts.
  */
-import { isBytes, must } from '../../../runtime/base/index.js';
-import type { StoreEntry } from '../../../storage/state/index.js';
-import type { CommandOperation } from '../common/command-operations.js';
-import { decodeRecord, isVotingRecord, transactionOf } from '../common/record.js';
-import { VotedCommits } from '../three-phase/voted-commits.js';
+import { isBytes, must } from '../../../runtime/base/index.ts';
+import type { StoreEntry } from '../../../storage/state/index.ts';
+import type { CommandOperation } from '../common/command-operations.ts';
+import { decodeRecord, isVotingRecord, transactionOf } from '../common/record.ts';
+import { VotedCommits } from '../three-phase/voted-commits.ts';
 
 interface FoundTransaction {
   isCommitted: boolean;

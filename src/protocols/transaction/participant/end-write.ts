@@ -15,12 +15,12 @@
  *
  * Invariant: at most one end write of a part passes its check.
  */
-import { assert } from '../../../runtime/base/index.js';
-import { type CommandOperation, commandOperationBytes } from '../common/command-operations.js';
-import { type KeyLocks, keysLocked } from '../common/key-locks.js';
-import type { TransactionMeter } from '../common/metrics.js';
-import { encodeRecord, recordKey } from '../common/record.js';
-import { commandBytesMax, type TickWrites } from '../common/tick-writes.js';
+import { assert } from '../../../runtime/base/index.ts';
+import { type CommandOperation, commandOperationBytes } from '../common/command-operations.ts';
+import { type KeyLocks, keysLocked } from '../common/key-locks.ts';
+import type { TransactionMeter } from '../common/metrics.ts';
+import { encodeRecord, recordKey } from '../common/record.ts';
+import { commandBytesMax, type TickWrites } from '../common/tick-writes.ts';
 import {
   type EndedState,
   isDecided,
@@ -30,7 +30,7 @@ import {
   type Part,
   stagingMeter,
   stateAfter,
-} from './part-state.js';
+} from './part-state.ts';
 
 export interface EndWrite {
   readonly part: Part;

@@ -1,8 +1,8 @@
 /** Deletes, in batches, the records of transactions that every shard has applied. */
-import { assert, harmless } from '../../../runtime/base/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import { recordKey } from '../common/record.js';
-import type { TickWrites } from '../common/tick-writes.js';
+import { assert, harmless } from '../../../runtime/base/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import { recordKey } from '../common/record.ts';
+import type { TickWrites } from '../common/tick-writes.ts';
 
 /** Maximum records deleted by one write. */
 const deletedMax = 1_000;

@@ -8,14 +8,14 @@
  * transaction conflicts. If no read has, the transaction is ordered before the expiry.
  * docs/internals/COMMITS.md has the argument.
  */
-import { assert, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
-import type { KeyLocks } from '../common/key-locks.js';
-import { covers, isInSpans, type KeySpan, nameOf } from '../common/key-span.js';
-import { withOrderKeys } from '../common/ordered-keys.js';
-import type { Reads } from '../common/recent-writes.js';
-import type { HeldExpiries } from '../common/write-check.js';
+import { assert, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Timers } from '../../../runtime/io/index.ts';
+import type { KeyLocks } from '../common/key-locks.ts';
+import { covers, isInSpans, type KeySpan, nameOf } from '../common/key-span.ts';
+import { withOrderKeys } from '../common/ordered-keys.ts';
+import type { Reads } from '../common/recent-writes.ts';
+import type { HeldExpiries } from '../common/write-check.ts';
 
 /** The ranges of a granted turn. */
 interface HeldRanges {

@@ -6,8 +6,8 @@
  * - A subqueue runs one batch at a time: 100,000 transactions at once would block all other work.
  * - A part is queued at most once, which its `isQueued` marks.
  */
-import { assert, isThemisError } from '../../../runtime/base/index.js';
-import type { Part, PartState } from './part-state.js';
+import { assert, isThemisError } from '../../../runtime/base/index.ts';
+import type { Part, PartState } from './part-state.ts';
 
 /** Transactions in one state that need the same shards for their next step. */
 interface OrphanSubqueue {

@@ -2,10 +2,10 @@
  * Resolves abandoned transactions, in batches. A shard with a prepared part asks the home shard for
  * the outcome, and a home shard with a commit record sends the commit to the other shards.
  */
-import { breakAt, malformed, must, probe } from '../../../runtime/base/index.js';
-import { OrphanQueue } from './orphan-queue.js';
-import { isStagedAtHome, type Part, type PartEnd, type PartOutcome } from './part-state.js';
-import type { TransactionPeer } from './shard-commits.js';
+import { breakAt, malformed, must, probe } from '../../../runtime/base/index.ts';
+import { OrphanQueue } from './orphan-queue.ts';
+import { isStagedAtHome, type Part, type PartEnd, type PartOutcome } from './part-state.ts';
+import type { TransactionPeer } from './shard-commits.ts';
 
 export interface OrphansDeps {
   readonly partOf: (transaction: string) => Part | undefined;

@@ -1,11 +1,11 @@
 /** States of a shard's part in a cross-shard transaction. See participant.ts for their order. */
 
-import { type CommandOperation, EncodedOperations } from '../common/command-operations.js';
-import type { Lock } from '../common/key-locks.js';
-import type { StagingMeter, TransactionMeter } from '../common/metrics.js';
-import type { DecidedRecord } from '../common/record.js';
-import type { TransactionPart } from '../common/unfinished-transactions.js';
-import type { LockedPart } from '../three-phase/voting-parts.js';
+import { type CommandOperation, EncodedOperations } from '../common/command-operations.ts';
+import type { Lock } from '../common/key-locks.ts';
+import type { StagingMeter, TransactionMeter } from '../common/metrics.ts';
+import type { DecidedRecord } from '../common/record.ts';
+import type { TransactionPart } from '../common/unfinished-transactions.ts';
+import type { LockedPart } from '../three-phase/voting-parts.ts';
 
 /** `staged` is the logged state of a commit in one round. `others` is empty except at the home shard. */
 export type PartState =

@@ -14,18 +14,18 @@
  * Normally the coordinator finishes a transaction. orphans.ts resolves abandoned transactions.
  */
 
-import { assert, must, probe, ThemisError } from '../../../runtime/base/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { assert, must, probe, ThemisError } from '../../../runtime/base/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
 import {
   type CommandOperation,
   EncodedOperations,
   readCommand,
   writtenNames,
-} from '../common/command-operations.js';
-import { sweepMs } from '../common/cross-shard-commit.js';
-import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
-import { CommitGrace } from '../common/long-commit.js';
-import type { AbortReason, TransactionMeter } from '../common/metrics.js';
+} from '../common/command-operations.ts';
+import { sweepMs } from '../common/cross-shard-commit.ts';
+import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.ts';
+import { CommitGrace } from '../common/long-commit.ts';
+import type { AbortReason, TransactionMeter } from '../common/metrics.ts';
 import {
   type DecidedRecord,
   decodeRecordHead,
@@ -33,20 +33,20 @@ import {
   isVotingRecord,
   recordKey,
   transactionOf,
-} from '../common/record.js';
-import { type TickWrite, TickWrites, type TickWritesDeps } from '../common/tick-writes.js';
+} from '../common/record.ts';
+import { type TickWrite, TickWrites, type TickWritesDeps } from '../common/tick-writes.ts';
 import {
   type PartsOfShard,
   type PartsWanted,
   type TransactionPart,
   unfinishedPageParts,
-} from '../common/unfinished-transactions.js';
-import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
-import type { WriteCheck } from '../common/write-check.js';
-import { VotingParts } from '../three-phase/voting-parts.js';
-import { type EndWrite, EndWriter, planEndWrite } from './end-write.js';
-import { ForgottenRecords } from './forgotten-records.js';
-import { Orphans } from './orphans.js';
+} from '../common/unfinished-transactions.ts';
+import type { VotingAnswer, VotingMessage } from '../common/voting-messages.ts';
+import type { WriteCheck } from '../common/write-check.ts';
+import { VotingParts } from '../three-phase/voting-parts.ts';
+import { type EndWrite, EndWriter, planEndWrite } from './end-write.ts';
+import { ForgottenRecords } from './forgotten-records.ts';
+import { Orphans } from './orphans.ts';
 import {
   isDecided,
   operationsOf,
@@ -58,8 +58,8 @@ import {
   type StagingProtocol,
   stagingMeter,
   statusOfState,
-} from './part-state.js';
-import type { TransactionPeer } from './shard-commits.js';
+} from './part-state.ts';
+import type { TransactionPeer } from './shard-commits.ts';
 
 export interface ParticipantDeps extends TickWritesDeps {
   readonly locks: KeyLocks;

@@ -2,9 +2,9 @@
  * Keeps a leader recording its recent writes, so that it can validate remote transactions. These do
  * not report their end, so each asks for a duration.
  */
-import { assert } from '../../../runtime/base/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
-import type { Reader, RecentWrites } from '../common/recent-writes.js';
+import { assert } from '../../../runtime/base/index.ts';
+import type { Timers } from '../../../runtime/io/index.ts';
+import type { Reader, RecentWrites } from '../common/recent-writes.ts';
 
 export interface RecordedForDeps {
   readonly recentWrites: RecentWrites;

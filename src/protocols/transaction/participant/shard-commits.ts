@@ -1,12 +1,12 @@
 /** A shard's interface for the remote coordinator of a cross-shard commit. */
 
-import type { CommandOperation } from '../common/command-operations.js';
-import type { KeySpan } from '../common/key-span.js';
-import type { Reads } from '../common/recent-writes.js';
-import type { PartsOfShard } from '../common/unfinished-transactions.js';
-import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
-import type { HeldExpiries } from '../common/write-check.js';
-import type { PartEnd } from './part-state.js';
+import type { CommandOperation } from '../common/command-operations.ts';
+import type { KeySpan } from '../common/key-span.ts';
+import type { Reads } from '../common/recent-writes.ts';
+import type { PartsOfShard } from '../common/unfinished-transactions.ts';
+import type { VotingAnswer, VotingMessage } from '../common/voting-messages.ts';
+import type { HeldExpiries } from '../common/write-check.ts';
+import type { PartEnd } from './part-state.ts';
 
 /** A key that was read, and the version of its value; 0 for none. */
 export interface VersionRead {

@@ -1,11 +1,11 @@
 /** A shard's transitions in three-phase commit. It answers once its new state is durable. */
-import { unreachable } from '../../../runtime/base/index.js';
+import { unreachable } from '../../../runtime/base/index.ts';
 import {
   coordinatorNumber,
   type VotingAnswer,
   type VotingMessage,
   type VotingState,
-} from '../common/voting-messages.js';
+} from '../common/voting-messages.ts';
 
 export interface VoterStep {
   readonly state: VotingState;

@@ -4,8 +4,8 @@
  * the latest earlier attempt. If there was no such attempt, the majority logs an abort, which
  * supersedes any attempt that only a minority logged. Safety does not depend on timing.
  */
-import { isThemisError, unreachable } from '../../../runtime/base/index.js';
-import type { CommitVerdict, VotingAnswer, VotingMessage } from '../common/voting-messages.js';
+import { isThemisError, unreachable } from '../../../runtime/base/index.ts';
+import type { CommitVerdict, VotingAnswer, VotingMessage } from '../common/voting-messages.ts';
 
 /** The shards that a transaction writes. */
 export interface Voters {

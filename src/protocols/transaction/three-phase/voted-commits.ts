@@ -2,9 +2,9 @@
  * Finds the committed three-phase transactions in a snapshot of all shards. A transaction is
  * committed if a shard has applied it, or if a majority has logged the same attempt to commit.
  */
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { VotingRecord } from '../common/record.js';
-import { isMajority } from './recovery.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { VotingRecord } from '../common/record.ts';
+import { isMajority } from './recovery.ts';
 
 interface VoteTally {
   shards: number;

@@ -13,18 +13,18 @@ import {
   inParallel,
   isThemisError,
   must,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause, type Timers } from '../../../runtime/io/index.js';
-import type { CommandOperation } from '../common/command-operations.js';
-import { type CommittingShard, sweepMs } from '../common/cross-shard-commit.js';
-import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.js';
-import { nameOf } from '../common/key-span.js';
-import type { TransactionMeter } from '../common/metrics.js';
-import type { Reads } from '../common/recent-writes.js';
-import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.js';
-import type { TickWrite } from '../common/tick-writes.js';
-import { type TransactionPart, tooFewAnswer } from '../common/unfinished-transactions.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause, type Timers } from '../../../runtime/io/index.ts';
+import type { CommandOperation } from '../common/command-operations.ts';
+import { type CommittingShard, sweepMs } from '../common/cross-shard-commit.ts';
+import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.ts';
+import { nameOf } from '../common/key-span.ts';
+import type { TransactionMeter } from '../common/metrics.ts';
+import type { Reads } from '../common/recent-writes.ts';
+import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.ts';
+import type { TickWrite } from '../common/tick-writes.ts';
+import { type TransactionPart, tooFewAnswer } from '../common/unfinished-transactions.ts';
 import {
   type CommitVerdict,
   coordinatorNumber,
@@ -33,9 +33,9 @@ import {
   type VotingAnswer,
   type VotingMessage,
   type VotingState,
-} from '../common/voting-messages.js';
-import { absent, step } from './participant.js';
-import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
+} from '../common/voting-messages.ts';
+import { absent, step } from './participant.ts';
+import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.ts';
 
 /** Parts that are locked in memory, before the coordinator's next call selects the protocol. */
 export interface LockedParts {

@@ -1,9 +1,9 @@
 /** BackgroundFiles over any FileSystem, for tests and simulations. */
 import { dirname } from 'node:path';
-import { SystemError } from '../system-error.js';
-import type { BackgroundFiles } from './background-files.js';
-import type { FileSystem } from './file-system.js';
-import { readWhole, replaceSmallFile, withFile, writeWhole } from './transfer.js';
+import { SystemError } from '../system-error.ts';
+import type { BackgroundFiles } from './background-files.ts';
+import type { FileSystem } from './file-system.ts';
+import { readWhole, replaceSmallFile, withFile, writeWhole } from './transfer.ts';
 
 export function backgroundFilesOver(files: FileSystem): BackgroundFiles {
   return {

@@ -2,11 +2,11 @@
 import { constants, fsync } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { SystemError } from '../system-error.js';
-import { unlessRejected } from '../system-failure.js';
-import type { BackgroundFiles } from './background-files.js';
-import { unsyncableFolderCodes } from './file-system-node.js';
-import { isWindows, unflushableCodes, whenReleased } from './windows-files.js';
+import { SystemError } from '../system-error.ts';
+import { unlessRejected } from '../system-failure.ts';
+import type { BackgroundFiles } from './background-files.ts';
+import { unsyncableFolderCodes } from './file-system-node.ts';
+import { isWindows, unflushableCodes, whenReleased } from './windows-files.ts';
 
 /** New files are private to their owner. */
 const fileMode = 0o600;

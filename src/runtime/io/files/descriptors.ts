@@ -1,7 +1,7 @@
 /** Reserves file descriptors for work that must continue while the process has run out of them. */
 import { devNull } from 'node:os';
-import { codeOf } from '../../base/index.js';
-import type { FileHandle, FileSystem } from './file-system.js';
+import { codeOf } from '../../base/index.ts';
+import type { FileHandle, FileSystem } from './file-system.ts';
 
 /**
  * Wraps a file system so that calls which find no free descriptor use one of `count` reserved ones.

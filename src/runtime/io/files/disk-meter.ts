@@ -9,9 +9,9 @@
  * Only a fast call shows that a slow lane has recovered. Reads avoid a slow disk, so the meter
  * samples the files of a slow lane of reads itself.
  */
-import { harmless } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import type { Timers } from '../time/clock.js';
+import { harmless } from '../../base/index.ts';
+import { limits } from '../../config/index.ts';
+import type { Timers } from '../time/clock.ts';
 
 export interface DiskTrouble {
   readonly state: 'slow' | 'hung';

@@ -1,7 +1,7 @@
 /** Second names of files that never change. Synchronous, like FileSystem. */
 import * as fs from 'node:fs';
-import { codeOf } from '../../base/index.js';
-import { isWindows } from './windows-files.js';
+import { codeOf } from '../../base/index.ts';
+import { isWindows } from './windows-files.ts';
 
 export interface FileLinks {
   /** False if the file system refuses. Throws if `from` is missing or `to` exists. */

@@ -11,8 +11,8 @@
  */
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
-import { unlessRefused } from '../system-failure.js';
-import { exclusiveFlag, isWindows } from './windows-files.js';
+import { unlessRefused } from '../system-failure.ts';
+import { exclusiveFlag, isWindows } from './windows-files.ts';
 
 /**
  * Locks or unlocks an open file: fcntl(F_OFD_SETLK). Others may lock it, too, if it was opened for

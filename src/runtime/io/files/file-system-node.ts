@@ -7,13 +7,13 @@
 
 import * as fs from 'node:fs';
 import { sep, toNamespacedPath } from 'node:path';
-import { isDeno } from '../deno.js';
-import { SystemError } from '../system-error.js';
-import { unlessRefused } from '../system-failure.js';
-import type { FileHandle, FileStat, FileSystem, Inode, OpenOptions, Space } from './file-system.js';
-import { type QuotaCalls, withinQuotas } from './quota.js';
-import { checkPosition, checkRange } from './transfer.js';
-import { isWindows, type SparseCall, windowsFiles } from './windows-files.js';
+import { isDeno } from '../deno.ts';
+import { SystemError } from '../system-error.ts';
+import { unlessRefused } from '../system-failure.ts';
+import type { FileHandle, FileStat, FileSystem, Inode, OpenOptions, Space } from './file-system.ts';
+import { type QuotaCalls, withinQuotas } from './quota.ts';
+import { checkPosition, checkRange } from './transfer.ts';
+import { isWindows, type SparseCall, windowsFiles } from './windows-files.ts';
 
 /** New files and folders are private to their owner, because they hold user data. */
 const fileMode = 0o600;

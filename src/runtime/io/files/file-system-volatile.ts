@@ -3,9 +3,9 @@
  * test/doubles also models power cuts.
  */
 import { posix } from 'node:path';
-import { SystemError, type SystemErrorCode } from '../system-error.js';
-import type { FileHandle, FileSystem, OpenOptions } from './file-system.js';
-import { checkPosition, checkRange } from './transfer.js';
+import { SystemError, type SystemErrorCode } from '../system-error.ts';
+import type { FileHandle, FileSystem, OpenOptions } from './file-system.ts';
+import { checkPosition, checkRange } from './transfer.ts';
 
 const pageBytes = 4_096;
 const scratch = new Uint8Array(pageBytes);

@@ -16,12 +16,12 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { harmless, KiB, MiB, messageOf, ThemisError } from '../../base/index.js';
-import { unlessRefused } from '../system-failure.js';
-import { syncDirectory, syncFile, withHandle } from './background-files-node.js';
-import { nodeFileSystem } from './file-system-node.js';
-import { giveEntry, otherOwnerOf } from './folder-owner.js';
-import { heldRetries, isWindows, withSlashes } from './windows-files.js';
+import { harmless, KiB, MiB, messageOf, ThemisError } from '../../base/index.ts';
+import { unlessRefused } from '../system-failure.ts';
+import { syncDirectory, syncFile, withHandle } from './background-files-node.ts';
+import { nodeFileSystem } from './file-system-node.ts';
+import { giveEntry, otherOwnerOf } from './folder-owner.ts';
+import { heldRetries, isWindows, withSlashes } from './windows-files.ts';
 
 const readBytes = 1 * MiB;
 const holeBytes = 64 * KiB;

@@ -1,7 +1,7 @@
 /** Tells a folder from its copies, which have the same content but another inode or mount. */
-import { unlessRefused } from '../system-failure.js';
-import type { FileSystem, Inode } from './file-system.js';
-import { parentOf } from './make-folder.js';
+import { unlessRefused } from '../system-failure.ts';
+import type { FileSystem, Inode } from './file-system.ts';
+import { parentOf } from './make-folder.ts';
 
 /** Recognizes a folder later. It omits the file system's id, which may change at every mount. */
 export interface FolderMark extends Pick<Inode, 'number' | 'birth'> {

@@ -1,9 +1,9 @@
 /** Keeps the files that root writes usable for the user who owns their folder. */
 import { constants, statSync } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
-import { unlessRefused, unlessRejected } from '../system-failure.js';
-import { withHandle } from './background-files-node.js';
-import { isIgnoredName } from './ignored-names.js';
+import { unlessRefused, unlessRejected } from '../system-failure.ts';
+import { withHandle } from './background-files-node.ts';
+import { isIgnoredName } from './ignored-names.ts';
 
 export interface FileOwner {
   readonly uid: number;

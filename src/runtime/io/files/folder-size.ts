@@ -1,7 +1,7 @@
 /** Measures the disk usage of a folder that may be written meanwhile. */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessRejected } from '../system-failure.js';
+import { unlessRejected } from '../system-failure.ts';
 
 /** Unit of `blocks`, whatever the file system's own is. */
 const blockBytes = 512;

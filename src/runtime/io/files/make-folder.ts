@@ -1,7 +1,7 @@
 /** Creates folders. No lock is held yet, so another process may create the same ones. */
 import { dirname as parentOf } from 'node:path';
-import { codeOf, ThemisError } from '../../base/index.js';
-import type { FileSystem } from './file-system.js';
+import { codeOf, ThemisError } from '../../base/index.ts';
+import type { FileSystem } from './file-system.ts';
 
 /** Creates the missing folders of an absolute path, and makes their names durable. */
 export function makeWithParents(fileSystem: FileSystem, path: string): void {

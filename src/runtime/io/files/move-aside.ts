@@ -3,8 +3,8 @@
  * files in it. A store must be able to discard such a folder, or it could not repair itself there.
  */
 import { dirname } from 'node:path';
-import { codeOf } from '../../base/index.js';
-import type { FileSystem } from './file-system.js';
+import { codeOf } from '../../base/index.ts';
+import type { FileSystem } from './file-system.ts';
 
 /**
  * Renames a file, or a folder without subfolders. On overlayfs a crash can leave some files at

@@ -4,8 +4,8 @@
  */
 
 import * as fs from 'node:fs';
-import { unlessRefused } from '../system-failure.js';
-import type { Space } from './file-system.js';
+import { unlessRefused } from '../system-failure.ts';
+import type { Space } from './file-system.ts';
 
 /** Calls of an open file that only the addon reaches. */
 export interface QuotaCalls {

@@ -1,8 +1,8 @@
 /** The call with which the meter of a disk tests its reads. */
 import { randomInt } from 'node:crypto';
 import { open, readdir } from 'node:fs/promises';
-import { limits } from '../../config/index.js';
-import { withHandle } from './background-files-node.js';
+import { limits } from '../../config/index.ts';
+import { withHandle } from './background-files-node.ts';
 
 /** Reads a random block of a random table or volume in the folder, as a random get would. */
 export async function readSample(folder: string): Promise<void> {

@@ -1,6 +1,6 @@
 /** Bytes that wait in a temporary file. It has no name, so a killed process leaves nothing. */
 import { type FileHandle, open } from 'node:fs/promises';
-import { makeScratchFolder, removeFolder } from './folder-copy.js';
+import { makeScratchFolder, removeFolder } from './folder-copy.ts';
 
 export class SpoolFile {
   readonly #handle: FileHandle;

@@ -3,9 +3,9 @@
  * compaction writes new tables before it deletes the old ones.
  */
 
-import { MiB } from '../../base/index.js';
-import { unlessRefused } from '../system-failure.js';
-import type { FileSystem, Space } from './file-system.js';
+import { MiB } from '../../base/index.ts';
+import { unlessRefused } from '../system-failure.ts';
+import type { FileSystem, Space } from './file-system.ts';
 
 /** One table with all that it overlaps one level below: about a dozen of 16 MiB. */
 const compactionBytes = 256 * MiB;

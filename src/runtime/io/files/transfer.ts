@@ -1,10 +1,10 @@
 /** Reads and writes of whole ranges over the file port, whose calls may be short. */
 
 import { dirname } from 'node:path';
-import { ThemisError } from '../../base/index.js';
-import { SystemError } from '../system-error.js';
-import { unlessRefused } from '../system-failure.js';
-import type { FileHandle, FileSystem, OpenOptions } from './file-system.js';
+import { ThemisError } from '../../base/index.ts';
+import { SystemError } from '../system-error.ts';
+import { unlessRefused } from '../system-failure.ts';
+import type { FileHandle, FileSystem, OpenOptions } from './file-system.ts';
 
 /** Reads until `length` bytes have come or the file ends; returns how many came. */
 export function readWhole(

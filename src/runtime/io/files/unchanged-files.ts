@@ -2,8 +2,8 @@
  * A file system that drops every change, to read a store that must stay as it is. Recovery itself
  * runs over it, and reports what it would do.
  */
-import { SystemError } from '../system-error.js';
-import type { FileHandle, FileSystem } from './file-system.js';
+import { SystemError } from '../system-error.ts';
+import type { FileHandle, FileSystem } from './file-system.ts';
 
 const ignore = (): void => undefined;
 

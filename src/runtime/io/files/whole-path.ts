@@ -2,10 +2,10 @@
 
 import { readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { codeOf } from '../../base/index.js';
-import { unlessRefused } from '../system-failure.js';
-import type { BackgroundFiles } from './background-files.js';
-import { withSlashes } from './windows-files.js';
+import { codeOf } from '../../base/index.ts';
+import { unlessRefused } from '../system-failure.ts';
+import type { BackgroundFiles } from './background-files.ts';
+import { withSlashes } from './windows-files.ts';
 
 /** Whether `path` is the folder, or lies in it. */
 export function isWithin(folder: string, path: string): boolean {

@@ -3,11 +3,11 @@
  * rules of Windows and their sources.
  */
 import { dirname } from 'node:path';
-import { codeOf } from '../../base/index.js';
-import { unlessRefused } from '../system-failure.js';
-import { setTimeout } from '../time/real-timers.js';
-import type { FileSystem } from './file-system.js';
-import { withFile } from './transfer.js';
+import { codeOf } from '../../base/index.ts';
+import { unlessRefused } from '../system-failure.ts';
+import { setTimeout } from '../time/real-timers.ts';
+import type { FileSystem } from './file-system.ts';
+import { withFile } from './transfer.ts';
 
 export const isWindows = process.platform === 'win32';
 const deletedPrefix = '.themis-deleted-';

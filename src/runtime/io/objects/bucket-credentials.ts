@@ -1,8 +1,8 @@
 /** The credentials of a bucket: the keys in the variables, or else those that the AWS SDK finds. */
 import type { Agent } from 'node:https';
-import { messageOf, ThemisError } from '../../base/index.js';
-import type { BucketKeys, BucketLocation } from '../../config/index.js';
-import { type Timers, within } from '../time/clock.js';
+import { messageOf, ThemisError } from '../../base/index.ts';
+import type { BucketKeys, BucketLocation } from '../../config/index.ts';
+import { type Timers, within } from '../time/clock.ts';
 
 type KeyProvider = () => Promise<BucketKeys>;
 
@@ -59,7 +59,7 @@ export class BucketCredentials {
     if (keys !== null) return async () => keys;
     let chain: KeyProvider | undefined;
     return async () => {
-      const { providerChain } = await import('./bucket-sdk.js');
+      const { providerChain } = await import('./bucket-sdk.ts');
       chain ??= providerChain(this.#agent, this.#place.region);
       return chain();
     };

@@ -14,10 +14,10 @@ import {
   MiB,
   messageOf,
   ThemisError,
-} from '../../base/index.js';
-import type { BucketLocation } from '../../config/index.js';
-import { nodeBackgroundFiles } from '../files/background-files-node.js';
-import { type Timers, within } from '../time/clock.js';
+} from '../../base/index.ts';
+import type { BucketLocation } from '../../config/index.ts';
+import { nodeBackgroundFiles } from '../files/background-files-node.ts';
+import { type Timers, within } from '../time/clock.ts';
 
 export interface LinkRequest {
   readonly method: string;

@@ -1,7 +1,7 @@
 /** The AWS SDK's chain of credential providers. Only a process without keys loads this module. */
 import type { Agent } from 'node:https';
 import { defaultProvider } from '@aws-sdk/credential-provider-node';
-import type { BucketKeys } from '../../config/index.js';
+import type { BucketKeys } from '../../config/index.ts';
 
 const ignore = (): void => undefined;
 

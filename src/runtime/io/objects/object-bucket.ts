@@ -1,13 +1,13 @@
 /** Objects in an S3 bucket. The signer is loaded with the first request. */
 import { createHash } from 'node:crypto';
-import { ThemisError } from '../../base/index.js';
-import { type BucketKeys, type BucketLocation, isRegion } from '../../config/index.js';
-import { pause, type Timers } from '../time/clock.js';
-import type { RandomStream } from '../time/random.js';
-import { retryDelayMs } from '../time/retry.js';
-import { BucketCredentials } from './bucket-credentials.js';
-import { BucketLink, isTrustFailure, type LinkAnswer, reasonOf } from './bucket-link.js';
-import type { ObjectStore } from './object-store.js';
+import { ThemisError } from '../../base/index.ts';
+import { type BucketKeys, type BucketLocation, isRegion } from '../../config/index.ts';
+import { pause, type Timers } from '../time/clock.ts';
+import type { RandomStream } from '../time/random.ts';
+import { retryDelayMs } from '../time/retry.ts';
+import { BucketCredentials } from './bucket-credentials.ts';
+import { BucketLink, isTrustFailure, type LinkAnswer, reasonOf } from './bucket-link.ts';
+import type { ObjectStore } from './object-store.ts';
 
 interface BucketDeps {
   readonly timers: Timers;

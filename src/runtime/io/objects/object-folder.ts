@@ -8,13 +8,13 @@
 import { randomUUID } from 'node:crypto';
 import { link, mkdir, open, readdir, readFile, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { SerialQueue } from '../../base/index.js';
-import { syncDirectory, syncHandle, withHandle } from '../files/background-files-node.js';
-import { type FileOwner, giveEntry, otherOwnerOf } from '../files/folder-owner.js';
-import { isIgnoredName } from '../files/ignored-names.js';
-import { whenReleased } from '../files/windows-files.js';
-import { unlessRejected } from '../system-failure.js';
-import type { ObjectStore } from './object-store.js';
+import { SerialQueue } from '../../base/index.ts';
+import { syncDirectory, syncHandle, withHandle } from '../files/background-files-node.ts';
+import { type FileOwner, giveEntry, otherOwnerOf } from '../files/folder-owner.ts';
+import { isIgnoredName } from '../files/ignored-names.ts';
+import { whenReleased } from '../files/windows-files.ts';
+import { unlessRejected } from '../system-failure.ts';
+import type { ObjectStore } from './object-store.ts';
 
 /** A crash may leave files here; they can be removed like objects. */
 export const partialFolder = 'partial';

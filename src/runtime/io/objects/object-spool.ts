@@ -1,9 +1,9 @@
 /** Keeps downloaded objects in a temporary folder, for a reader that makes several passes. */
 
-import { harmless } from '../../base/index.js';
-import { makeTemporaryFolder, removeFolder } from '../files/folder-copy.js';
-import { objectFolder } from './object-folder.js';
-import type { ObjectStore } from './object-store.js';
+import { harmless } from '../../base/index.ts';
+import { makeTemporaryFolder, removeFolder } from '../files/folder-copy.ts';
+import { objectFolder } from './object-folder.ts';
+import type { ObjectStore } from './object-store.ts';
 
 /** `names` matches the objects to keep. Once the folder fails, objects are downloaded again. */
 export function spooledObjects(

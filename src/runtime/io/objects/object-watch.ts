@@ -1,7 +1,7 @@
 /** Objects whose requests can be aborted, and are named in errors and while they wait. */
 import { setMaxListeners } from 'node:events';
-import { ThemisError } from '../../base/index.js';
-import type { ObjectStore } from './object-store.js';
+import { ThemisError } from '../../base/index.ts';
+import type { ObjectStore } from './object-store.ts';
 
 /** Every call rejects with THEMIS_ABORTED when the signal fires, even if the store hangs. */
 export class WatchedObjects implements ObjectStore {

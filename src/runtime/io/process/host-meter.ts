@@ -1,13 +1,13 @@
 /** The machine as objectives and metrics measure it: disk, event loop, process. */
 import { readdir, readFile, statfs } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
-import { harmless } from '../../base/index.js';
-import type { BackgroundFiles } from '../files/background-files.js';
-import { nodeBackgroundFiles } from '../files/background-files-node.js';
-import { diskSpaceOf } from '../files/file-system-node.js';
-import { type FolderUsage, folderUsage } from '../files/folder-size.js';
-import { descriptorLimitIn } from '../sockets/connection-bounds.js';
-import { loopBusyMs } from '../time/clock-node.js';
+import { harmless } from '../../base/index.ts';
+import type { BackgroundFiles } from '../files/background-files.ts';
+import { nodeBackgroundFiles } from '../files/background-files-node.ts';
+import { diskSpaceOf } from '../files/file-system-node.ts';
+import { type FolderUsage, folderUsage } from '../files/folder-size.ts';
+import { descriptorLimitIn } from '../sockets/connection-bounds.ts';
+import { loopBusyMs } from '../time/clock-node.ts';
 
 export interface DiskSpace {
   readonly freeBytes: number;

@@ -14,10 +14,10 @@ import {
   type BreakpointHit,
   reachedBreakpoints,
   reachedProbes,
-} from '../../base/index.js';
-import { nodeFileSystem } from '../files/file-system-node.js';
-import { block } from '../files/windows-files.js';
-import { SystemError } from '../system-error.js';
+} from '../../base/index.ts';
+import { nodeFileSystem } from '../files/file-system-node.ts';
+import { block } from '../files/windows-files.ts';
+import { SystemError } from '../system-error.ts';
 
 export type InjectedDisk =
   | { readonly kind: 'working' | 'hung' | 'full' | 'broken' }

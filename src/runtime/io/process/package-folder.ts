@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { must, ThemisError } from '../../base/index.js';
+import { must, ThemisError } from '../../base/index.ts';
 
 const packageName = 'themis-engine';
 

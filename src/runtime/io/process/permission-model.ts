@@ -1,6 +1,6 @@
 /** Node's permission model (`--permission`), under which no file can be made durable. */
 import { fdatasyncSync } from 'node:fs';
-import { codeOf, invalid } from '../../base/index.js';
+import { codeOf, invalid } from '../../base/index.ts';
 
 /** No process has this descriptor, so the trial touches no disk. */
 const unusedDescriptor = 2 ** 31 - 1;

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { accessSync, constants, statSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { delimiter, resolve } from 'node:path';
-import { limits, searchPath } from '../../config/index.js';
+import { limits, searchPath } from '../../config/index.ts';
 
 export type ProgramEnd =
   /** `output`: the end of what it printed on both streams. */

@@ -1,8 +1,8 @@
 /** Divides the file descriptors of this process, so that connections leave enough for its files. */
 
 import { readFileSync } from 'node:fs';
-import { limits } from '../../config/index.js';
-import { unlessRefused } from '../system-failure.js';
+import { limits } from '../../config/index.ts';
+import { unlessRefused } from '../system-failure.ts';
 
 /** The most connections that are accepted at once. */
 export interface ConnectionBounds {

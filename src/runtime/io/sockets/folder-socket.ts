@@ -12,12 +12,12 @@
 import * as fs from 'node:fs';
 import { connect, Server, type Socket } from 'node:net';
 import { dirname, join, relative } from 'node:path';
-import { isWindows } from '../files/windows-files.js';
-import { unlessRefused } from '../system-failure.js';
-import { connectionBounds } from './connection-bounds.js';
-import type { FramePort } from './frame-port.js';
-import { socketFramePort } from './frame-port-socket.js';
-import { answerOnPipe, callOnPipe } from './windows-pipe.js';
+import { isWindows } from '../files/windows-files.ts';
+import { unlessRefused } from '../system-failure.ts';
+import { connectionBounds } from './connection-bounds.ts';
+import type { FramePort } from './frame-port.ts';
+import { socketFramePort } from './frame-port-socket.ts';
+import { answerOnPipe, callOnPipe } from './windows-pipe.ts';
 
 const socketName = 'socket';
 /** Its name beside `bell`, until it has its mode. With `lock/` it is as long as `socketName`. */

@@ -1,6 +1,6 @@
 /** Two ends of a connection in memory: frames arrive in a later tick, in order. */
-import { limits } from '../../config/index.js';
-import { type FramePort, noListener } from './frame-port.js';
+import { limits } from '../../config/index.ts';
+import { type FramePort, noListener } from './frame-port.ts';
 
 /** Runs a task in a later tick, in order. */
 export type Defer = (task: () => void) => void;

@@ -4,9 +4,9 @@
  *   | length u32, little-endian | frame |
  */
 import type { Socket } from 'node:net';
-import { malformed } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import { type FramePort, noListener } from './frame-port.js';
+import { malformed } from '../../base/index.ts';
+import { limits } from '../../config/index.ts';
+import { type FramePort, noListener } from './frame-port.ts';
 
 const headBytes = 4;
 /** Up to this length, a copy of a frame costs less than a second write to the stream. */

@@ -1,4 +1,4 @@
-import type { ThemisError } from '../../base/index.js';
+import type { ThemisError } from '../../base/index.ts';
 
 /**
  * One end of a connection that carries frames in order, each whole: over a gRPC stream, a socket or

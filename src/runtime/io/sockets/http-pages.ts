@@ -5,11 +5,11 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { codeOf, messageOf, must, ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import { connectionBounds } from './connection-bounds.js';
-import { listen } from './listen.js';
-import { SilentSockets } from './silent-sockets.js';
+import { codeOf, messageOf, must, ThemisError } from '../../base/index.ts';
+import { limits } from '../../config/index.ts';
+import { connectionBounds } from './connection-bounds.ts';
+import { listen } from './listen.ts';
+import { SilentSockets } from './silent-sockets.ts';
 
 export interface HttpReply {
   readonly status: number;

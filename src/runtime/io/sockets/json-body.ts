@@ -1,6 +1,6 @@
 /** The body of a request to the console or the admin API. */
 import type { IncomingMessage } from 'node:http';
-import { type ErrorCode, ThemisError } from '../../base/index.js';
+import { type ErrorCode, ThemisError } from '../../base/index.ts';
 
 export interface BodyRules {
   readonly bytesMax: number;

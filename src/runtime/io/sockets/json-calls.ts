@@ -2,8 +2,8 @@
 import { type IncomingMessage, request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';
 import type { SecureContext } from 'node:tls';
-import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
+import { isThemisError, messageOf, ThemisError } from '../../base/index.ts';
+import { limits } from '../../config/index.ts';
 
 export interface JsonAccess {
   /** Sent as the header Authorization. */

@@ -1,6 +1,6 @@
 /** Starts a server. */
 import type { ListenOptions } from 'node:net';
-import type { ByteServer } from './byte-socket.js';
+import type { ByteServer } from './byte-socket.ts';
 
 export function listen(server: ByteServer, options: ListenOptions): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -5,8 +5,8 @@
  */
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { Server } from 'node:net';
-import { codeOf } from '../../base/index.js';
-import { listen } from './listen.js';
+import { codeOf } from '../../base/index.ts';
+import { listen } from './listen.ts';
 
 /** Length of sun_path behind its first zero: some versions of Node fill names up with zeros. */
 const nameLength = 107;

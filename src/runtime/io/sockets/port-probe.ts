@@ -1,7 +1,7 @@
 /** Finds out whether anything listens at an address; sends no bytes. */
 import { connect } from 'node:net';
-import { hostPortOf } from '../../base/index.js';
-import type { Timers } from '../time/clock.js';
+import { hostPortOf } from '../../base/index.ts';
+import type { Timers } from '../time/clock.ts';
 
 export function acceptsConnections(
   address: string,

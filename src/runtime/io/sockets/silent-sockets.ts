@@ -1,6 +1,6 @@
 /** Accepted sockets that have received nothing yet. */
-import { must } from '../../base/index.js';
-import type { ByteSocket } from './byte-socket.js';
+import { must } from '../../base/index.ts';
+import type { ByteSocket } from './byte-socket.ts';
 
 /** The address of the other end, which a TLS socket shares with the socket below it. */
 export function peerOf({ remoteAddress, remotePort }: ByteSocket): string {

@@ -1,9 +1,9 @@
 /** Transports between nodes of one process: a queue for each node, delivered a tick later. */
 
-import { assert } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import type { Defer } from './frame-port-memory.js';
-import type { Network, Transport } from './transport.js';
+import { assert } from '../../base/index.ts';
+import { limits } from '../../config/index.ts';
+import type { Defer } from './frame-port-memory.ts';
+import type { Network, Transport } from './transport.ts';
 
 /** Runs a task in a later tick. */
 

@@ -10,10 +10,10 @@ import { randomUUID } from 'node:crypto';
 import * as fs from 'node:fs';
 import { connect, Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { limits } from '../../config/index.js';
-import { unlessRefused } from '../system-failure.js';
-import { connectionBounds } from './connection-bounds.js';
-import { socketFramePort } from './frame-port-socket.js';
+import { limits } from '../../config/index.ts';
+import { unlessRefused } from '../system-failure.ts';
+import { connectionBounds } from './connection-bounds.ts';
+import { socketFramePort } from './frame-port-socket.ts';
 
 /** Listens until the returned function is called. On a full disk, callers cannot connect. */
 export function answerOnPipe(lock: string, answer: (connection: Socket) => void): () => void {

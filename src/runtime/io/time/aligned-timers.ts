@@ -5,10 +5,10 @@
  * While the event loop is busy, the periods drift apart instead: polls that run together would
  * delay every call in flight, on all nodes at once.
  */
-import type { Clock, Timers } from './clock.js';
-import { loopBusyMs } from './clock-node.js';
-import type { RandomStream } from './random.js';
-import { systemRandom } from './random-seeded.js';
+import type { Clock, Timers } from './clock.ts';
+import { loopBusyMs } from './clock-node.ts';
+import type { RandomStream } from './random.ts';
+import { systemRandom } from './random-seeded.ts';
 
 const secondMs = 1_000;
 /** Longer periods belong to heavy work, which should stay spread out. */

@@ -1,7 +1,7 @@
 /** The machine's clocks. */
 import { performance } from 'node:perf_hooks';
-import type { Clock } from './clock.js';
-import { hrtime } from './real-timers.js';
+import type { Clock } from './clock.ts';
+import { hrtime } from './real-timers.ts';
 
 /**
  * Monotonic times of all threads of a process share one origin, to within microseconds:

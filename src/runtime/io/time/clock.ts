@@ -1,5 +1,5 @@
 /** Time, and the runtime that carries it to the components. */
-import type { Random } from './random.js';
+import type { Random } from './random.ts';
 
 /** Time: monotonic for durations and deadlines, wall time for people and file names. */
 export interface Clock {

@@ -2,7 +2,7 @@
  * Keeps the process alive while a call waits for a cluster. A store's timers do not keep a process
  * alive, so without this it would exit while a call waits for the next election.
  */
-import type { Runtime, TimerHandle } from './clock.js';
+import type { Runtime, TimerHandle } from './clock.ts';
 
 export interface EventLoopRefDeps extends Pick<Runtime, 'timers' | 'keepAlive'> {
   /** Whether a call still waits for its answer. */

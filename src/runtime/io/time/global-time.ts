@@ -4,9 +4,9 @@
  * moves the timers over with their remaining delays.
  */
 import { scheduler } from 'node:timers/promises';
-import type { Clock, TimerHandle, Timers, Timing } from './clock.js';
-import { queueMicrotask } from './real-timers.js';
-import { checkDelay, checkPeriod } from './timers-node.js';
+import type { Clock, TimerHandle, Timers, Timing } from './clock.ts';
+import { queueMicrotask } from './real-timers.ts';
+import { checkDelay, checkPeriod } from './timers-node.ts';
 
 interface PendingTimer {
   readonly dueMs: number;

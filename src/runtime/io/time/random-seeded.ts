@@ -7,8 +7,8 @@
  * so its period is at least 2^32, and no operation leaves 32-bit integers. Not for secrets.
  */
 import { randomBytes } from 'node:crypto';
-import { assert } from '../../base/index.js';
-import type { Random, RandomStream } from './random.js';
+import { assert } from '../../base/index.ts';
+import type { Random, RandomStream } from './random.ts';
 
 const mask64 = (1n << 64n) - 1n;
 const warmUpRounds = 16;

@@ -1,8 +1,8 @@
 /** Retries: the errors that an outage causes, the loop, and its delay. */
-import { type ErrorCode, errorCodes, isThemisError, type ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import { pause, type Timers } from './clock.js';
-import type { RandomStream } from './random.js';
+import { type ErrorCode, errorCodes, isThemisError, type ThemisError } from '../../base/index.ts';
+import { limits } from '../../config/index.ts';
+import { pause, type Timers } from './clock.ts';
+import type { RandomStream } from './random.ts';
 
 /**
  * The work that is retried. `call`: one idempotent call, such as a read of a watch. `copy`: a

@@ -3,7 +3,7 @@
  * also pauses the in-process peers that would have answered, and afterwards all timers fire at
  * once.
  */
-import type { TimerHandle, Timers } from './clock.js';
+import type { TimerHandle, Timers } from './clock.ts';
 
 /** A pause of the process counts as this many milliseconds at most. */
 const stepMs = 250;

@@ -2,9 +2,9 @@
  * Slices of long calls. A node runs one slice at a time between two polls of its sockets, so a
  * short call waits for one slice, however many long calls are open.
  */
-import { assert } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import type { Timing } from './clock.js';
+import { assert } from '../../base/index.ts';
+import { limits } from '../../config/index.ts';
+import type { Timing } from './clock.ts';
 
 /** Awaited before each slice of a call. Null: the slice may run at once. */
 export type SlicePace = () => Promise<void> | null;

@@ -1,16 +1,16 @@
 /** Node's timers, unreferenced: a pending timer does not keep the process alive. */
 
-import { assert } from '../../base/index.js';
-import type { Runtime, Timers } from './clock.js';
-import { nodeClock } from './clock-node.js';
-import { systemRandom } from './random-seeded.js';
+import { assert } from '../../base/index.ts';
+import type { Runtime, Timers } from './clock.ts';
+import { nodeClock } from './clock-node.ts';
+import { systemRandom } from './random-seeded.ts';
 import {
   clearInterval,
   clearTimeout,
   setImmediate,
   setInterval,
   setTimeout,
-} from './real-timers.js';
+} from './real-timers.ts';
 
 const keepAliveTimerMs = 60_000;
 

@@ -13,18 +13,18 @@
  * Blobs that a value names live as long as the value, in the state or in the history; then they
  * leave the registry.
  */
-import { assert, bufferOf, keyAfter, latin1 } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
+import { assert, bufferOf, keyAfter, latin1 } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.ts';
 import {
   operationExpiry,
   operationKey,
   operationKind,
   operationKinds,
   operationValue,
-} from '../records/command.js';
-import { firstVersionFrom, type LiveSnapshots, someVersionIn } from '../records/live-snapshots.js';
+} from '../records/command.ts';
+import { firstVersionFrom, type LiveSnapshots, someVersionIn } from '../records/live-snapshots.ts';
 import {
   blobKey,
   historyKey,
@@ -33,7 +33,7 @@ import {
   userKeyOfReserved,
   versionsKey,
   versionsRange,
-} from '../records/state-key.js';
+} from '../records/state-key.ts';
 import {
   checkCurrent,
   corrupt,
@@ -45,11 +45,11 @@ import {
   encodeVersions,
   recordVersion,
   type VersionSpan,
-} from '../records/state-record.js';
-import { pagesOf } from '../records/store-cursor.js';
-import { BlobReference, type StoredValue } from '../records/stored-value.js';
-import type { BlobRegistry } from './blob-registry.js';
-import type { OperationGroup } from './operation-group.js';
+} from '../records/state-record.ts';
+import { pagesOf } from '../records/store-cursor.ts';
+import { BlobReference, type StoredValue } from '../records/stored-value.ts';
+import type { BlobRegistry } from './blob-registry.ts';
+import type { OperationGroup } from './operation-group.ts';
 
 /** A value that was the current one until a batch replaced it. */
 interface Replaced extends VersionSpan {

@@ -21,11 +21,11 @@ import {
   copyBytes,
   ScratchBytes,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { readRecordHeader, recordHeaderBytes, recordKinds } from '../../wal/index.js';
-import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { readRecordHeader, recordHeaderBytes, recordKinds } from '../../wal/index.ts';
+import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.ts';
 import {
   checkCommand,
   commandHeaderBytes,
@@ -38,11 +38,11 @@ import {
   operationKinds,
   operationValue,
   operationValueBytes,
-} from '../records/command.js';
-import type { LiveSnapshots } from '../records/live-snapshots.js';
-import { isWriteReceipt } from '../records/reserved-keys.js';
-import { readDoubts, wholeFrom } from '../records/state-doubts.js';
-import { type Expiry, expiryKey, metaKey, toStoredKey } from '../records/state-key.js';
+} from '../records/command.ts';
+import type { LiveSnapshots } from '../records/live-snapshots.ts';
+import { isWriteReceipt } from '../records/reserved-keys.ts';
+import { readDoubts, wholeFrom } from '../records/state-doubts.ts';
+import { type Expiry, expiryKey, metaKey, toStoredKey } from '../records/state-key.ts';
 import {
   currentHeaderBytes,
   doubtedStateFormat,
@@ -52,12 +52,12 @@ import {
   type StateMeta,
   sealRecord,
   writeVersion,
-} from '../records/state-record.js';
-import { BlobReference, blobOf } from '../records/stored-value.js';
-import { HistoryWriter } from './applier-history.js';
-import { BlobRegistry } from './blob-registry.js';
-import { removeStaleExpiries, resolveExpiries } from './expiry-list.js';
-import { OperationGroup } from './operation-group.js';
+} from '../records/state-record.ts';
+import { BlobReference, blobOf } from '../records/stored-value.ts';
+import { HistoryWriter } from './applier-history.ts';
+import { BlobRegistry } from './blob-registry.ts';
+import { removeStaleExpiries, resolveExpiries } from './expiry-list.ts';
+import { OperationGroup } from './operation-group.ts';
 
 export interface ApplierDeps {
   readonly store: KeyValueStore;

@@ -11,7 +11,7 @@
  * The log thread builds it while it checks the log; the main loop reads it. A key is compared where
  * it lies, in the log, so a collision of hashes costs a read and nothing else.
  */
-import type { LogRecord } from '../../wal/index.js';
+import type { LogRecord } from '../../wal/index.ts';
 import {
   checkCommand,
   commandHeaderBytes,
@@ -24,9 +24,9 @@ import {
   operationKind,
   operationKinds,
   operationValue,
-} from '../records/command.js';
-import { grown } from './operation-group.js';
-import { hashBytes } from './pending-index.js';
+} from '../records/command.ts';
+import { grown } from './operation-group.ts';
+import { hashBytes } from './pending-index.ts';
 
 const none = -1;
 const capacityMin = 1 << 12;

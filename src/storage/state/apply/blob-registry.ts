@@ -12,19 +12,19 @@
  * a key (or to one whose hash is the same) costs a read.
  */
 
-import { assert } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { firstEntry } from '../kv/key-pages.js';
-import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
-import { blobKey, blobOfKey, blobRange } from '../records/state-key.js';
+import { assert } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { firstEntry } from '../kv/key-pages.ts';
+import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.ts';
+import { blobKey, blobOfKey, blobRange } from '../records/state-key.ts';
 import {
   type BlobEntry,
   corrupt,
   decodeBlobEntry,
   encodeBlobEntry,
-} from '../records/state-record.js';
-import { pagesOf } from '../records/store-cursor.js';
-import { BlobReference } from '../records/stored-value.js';
+} from '../records/state-record.ts';
+import { pagesOf } from '../records/store-cursor.ts';
+import { BlobReference } from '../records/stored-value.ts';
 
 /** Records that are read in one call. */
 const readAheadMax = 256;

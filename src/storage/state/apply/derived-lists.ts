@@ -1,11 +1,11 @@
 /** Enters a record that no command has written into the lists of blobs and of expiries. */
-import { bufferOf } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { SnapshotEntry } from '../../wal/index.js';
-import type { KeyValueBatch } from '../kv/key-value-store.js';
-import { blobKey, expiryKey } from '../records/state-key.js';
-import { encodeBlobEntry, expiryAt, storedValue, valueKinds } from '../records/state-record.js';
-import { BlobReference } from '../records/stored-value.js';
+import { bufferOf } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { SnapshotEntry } from '../../wal/index.ts';
+import type { KeyValueBatch } from '../kv/key-value-store.ts';
+import { blobKey, expiryKey } from '../records/state-key.ts';
+import { encodeBlobEntry, expiryAt, storedValue, valueKinds } from '../records/state-record.ts';
+import { BlobReference } from '../records/stored-value.ts';
 
 export function addToLists(
   batch: KeyValueBatch,

@@ -10,9 +10,9 @@
  * For watches, the leader also logs which of them take effect. Those come first, after a header: an
  * `expire` of `lapsedKey` whose time is their count plus 1. Applying the header changes nothing.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.ts';
 import {
   commandHeaderBytes,
   commandOperations,
@@ -25,19 +25,19 @@ import {
   operationKind,
   operationKinds,
   writeOperation,
-} from '../records/command.js';
-import { lapsedKey } from '../records/reserved-keys.js';
+} from '../records/command.ts';
+import { lapsedKey } from '../records/reserved-keys.ts';
 import {
   type Expiry,
   expiryKey,
   expiryOfKey,
   expiryRange,
   toStoredKey,
-} from '../records/state-key.js';
-import { checkCurrent, corrupt, currentExpiry } from '../records/state-record.js';
-import { pagesOf } from '../records/store-cursor.js';
-import type { OperationGroup } from './operation-group.js';
-import type { PendingIndex } from './pending-index.js';
+} from '../records/state-key.ts';
+import { checkCurrent, corrupt, currentExpiry } from '../records/state-record.ts';
+import { pagesOf } from '../records/store-cursor.ts';
+import type { OperationGroup } from './operation-group.ts';
+import type { PendingIndex } from './pending-index.ts';
 
 /** Up to `count` entries after `after`, the earliest first. Throws THEMIS_STATE_CORRUPT. */
 export async function earliestExpiries(

@@ -2,10 +2,10 @@
  * Applies records of the log's files that the state does not have: after a start, before anything
  * new is applied, one bounded step after the other. Payloads of many small records share a batch.
  */
-import { KiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { LogReader, LogRecord } from '../../wal/index.js';
-import type { Applier } from './applier.js';
+import { KiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { LogReader, LogRecord } from '../../wal/index.ts';
+import type { Applier } from './applier.ts';
 
 export interface LogReplayDeps {
   readonly reader: LogReader;

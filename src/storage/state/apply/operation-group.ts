@@ -8,9 +8,9 @@
  * way again; only the rest are compared whole. Operations on one key end up next to each other,
  * oldest first.
  */
-import { assert } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { operationHeaderBytes, operationKeyBytes } from '../records/command.js';
+import { assert } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { operationHeaderBytes, operationKeyBytes } from '../records/command.ts';
 
 const numberRange = 2 ** 20;
 const groupMax = limits.applyOperationsMax + limits.batchOperationsMax;

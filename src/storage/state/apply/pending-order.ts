@@ -12,14 +12,14 @@ import {
   KiB,
   keyAfter,
   lowerBound,
-} from '../../../runtime/base/index.js';
+} from '../../../runtime/base/index.ts';
 import {
   nextOperation,
   operationHeaderBytes,
   operationKey,
   operationKeyBytes,
-} from '../records/command.js';
-import type { PendingIndex } from './pending-index.js';
+} from '../records/command.ts';
+import type { PendingIndex } from './pending-index.ts';
 
 const runOperations = 512;
 /** A search for `count` keys returns fewer if their operations have more than this on average. */

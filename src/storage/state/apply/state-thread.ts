@@ -8,13 +8,13 @@
  * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
  * Steps that prune the history or purge the expiry list alternate with them.
  */
-import { assert, defect, harmless, ThemisError } from '../../../runtime/base/index.js';
-import { type RingReader, unitsBetween } from '../../wal/index.js';
-import type { LiveSnapshots } from '../records/live-snapshots.js';
-import type { Expiry } from '../records/state-key.js';
-import type { Applier } from './applier.js';
-import type { LogReplay } from './log-replay.js';
-import type { StateControl } from './state-control.js';
+import { assert, defect, harmless, ThemisError } from '../../../runtime/base/index.ts';
+import { type RingReader, unitsBetween } from '../../wal/index.ts';
+import type { LiveSnapshots } from '../records/live-snapshots.ts';
+import type { Expiry } from '../records/state-key.ts';
+import type { Applier } from './applier.ts';
+import type { LogReplay } from './log-replay.ts';
+import type { StateControl } from './state-control.ts';
 
 export interface StateLoopDeps {
   readonly control: StateControl;

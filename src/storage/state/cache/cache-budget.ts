@@ -1,7 +1,7 @@
 /** One budget for the caches of a node's groups, or for those of the plain stores of a process. */
-import { limits } from '../../../runtime/config/index.js';
-import { MemoryShares, type SharedBuffer } from './memory-shares.js';
-import type { ReadCacheMeter } from './read-cache.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { MemoryShares, type SharedBuffer } from './memory-shares.ts';
+import type { ReadCacheMeter } from './read-cache.ts';
 
 /** Receives the reads of one cache, by which the budget is divided. */
 export interface CacheUse {

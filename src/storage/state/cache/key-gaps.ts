@@ -5,9 +5,9 @@
  * Invariant: a gap has no value at its version, or at any later one. So each put narrows the gaps
  * when it is proposed.
  */
-import { assert, compareKeys, keyAfter } from '../../../runtime/base/index.js';
-import { leavesNoValue, operationKey, operationKind } from '../records/command.js';
-import { toStoredKey } from '../records/state-key.js';
+import { assert, compareKeys, keyAfter } from '../../../runtime/base/index.ts';
+import { leavesNoValue, operationKey, operationKind } from '../records/command.ts';
+import { toStoredKey } from '../records/state-key.ts';
 
 /** The stored keys from `from` up to `to`; never empty. */
 export interface KeyGap {

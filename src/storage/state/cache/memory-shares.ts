@@ -1,6 +1,6 @@
 /** One budget of memory for several caches, or for several rings. */
-import { assert } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { assert } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 export interface SharedBuffer {
   /** Its current size. */

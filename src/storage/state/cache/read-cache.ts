@@ -2,11 +2,11 @@
  * The caches of one state, in one budget. With the addon, most of it holds the blocks of tables.
  * Hot keys may be scattered over far more blocks than fit, so a part holds single values.
  */
-import { assert, KiB, MiB } from '../../../runtime/base/index.js';
-import type { CacheCalls } from '../../../runtime/kernel/index.js';
-import type { LoopReader } from '../kv/loop-reader.js';
-import { KeyGaps } from './key-gaps.js';
-import { type CacheMeter, RecordCache } from './record-cache.js';
+import { assert, KiB, MiB } from '../../../runtime/base/index.ts';
+import type { CacheCalls } from '../../../runtime/kernel/index.ts';
+import type { LoopReader } from '../kv/loop-reader.ts';
+import { KeyGaps } from './key-gaps.ts';
+import { type CacheMeter, RecordCache } from './record-cache.ts';
 
 /** Beside blocks, values get an eighth; of a small budget, up to half. */
 const valueBytesMin = 32 * MiB;

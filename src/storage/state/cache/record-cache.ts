@@ -23,17 +23,17 @@
  * A record is here only while it is the newest that left the pending index. `replaced` keeps that
  * true for writes that leave it, and the mark of `begin` for reads that are in flight meanwhile.
  */
-import { assert, copiedPart, copyBytes, MiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { CacheCalls } from '../../../runtime/kernel/index.js';
-import type { Counter } from '../../../runtime/telemetry/index.js';
+import { assert, copiedPart, copyBytes, MiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { CacheCalls } from '../../../runtime/kernel/index.ts';
+import type { Counter } from '../../../runtime/telemetry/index.ts';
 import {
   leavesNoValue,
   operationHeaderBytes,
   operationKeyBytes,
   operationKinds,
   operationValueBytes,
-} from '../records/command.js';
+} from '../records/command.ts';
 import {
   currentHeaderBytes,
   expiryAt,
@@ -41,8 +41,8 @@ import {
   recordVersion,
   storedValue,
   valueKinds,
-} from '../records/state-record.js';
-import type { StoredValue } from '../records/stored-value.js';
+} from '../records/state-record.ts';
+import type { StoredValue } from '../records/stored-value.ts';
 
 const none = -1;
 const headerBytes = 24;

@@ -7,16 +7,16 @@
  * Invariants: a range leaves the doubts no earlier than its records are right; every record is in
  * the lists of blobs and expiries; without ranges in doubt, the list of blobs has nothing else.
  */
-import { assert, bufferOf, compareKeys } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { DamagedKeyRange } from '../../tables/index.js';
-import { blobEntries } from '../apply/blob-registry.js';
-import { addToLists } from '../apply/derived-lists.js';
-import { doubtAbout } from '../kv/damaged-ranges.js';
-import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
-import { readMeta } from '../kv/state-meta.js';
-import { discardKeys } from '../records/reserved-keys.js';
+import { assert, bufferOf, compareKeys } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { DamagedKeyRange } from '../../tables/index.ts';
+import { blobEntries } from '../apply/blob-registry.ts';
+import { addToLists } from '../apply/derived-lists.ts';
+import { doubtAbout } from '../kv/damaged-ranges.ts';
+import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.ts';
+import { readMeta } from '../kv/state-meta.ts';
+import { discardKeys } from '../records/reserved-keys.ts';
 import {
   asDamaged,
   encodeDoubts,
@@ -26,7 +26,7 @@ import {
   wholeFrom,
   withLosses,
   withoutRange,
-} from '../records/state-doubts.js';
+} from '../records/state-doubts.ts';
 import {
   blobKey,
   doubtsKey,
@@ -34,7 +34,7 @@ import {
   toStoredKey,
   toUserKey,
   userKeysEnd,
-} from '../records/state-key.js';
+} from '../records/state-key.ts';
 import {
   checkCurrent,
   currentValue,
@@ -47,9 +47,9 @@ import {
   type StateMeta,
   valueBytes,
   valueKinds,
-} from '../records/state-record.js';
-import { BlobReference } from '../records/stored-value.js';
-import { type RepairPage, recordsIn } from './range-pages.js';
+} from '../records/state-record.ts';
+import { BlobReference } from '../records/stored-value.ts';
+import { type RepairPage, recordsIn } from './range-pages.ts';
 
 const allUserKeys = { from: new Uint8Array(0), to: userKeysEnd };
 

@@ -5,18 +5,18 @@
  * replica sends a hash for each few records that it still has, and its peer returns only the
  * chunks that differ. All keys here are stored keys.
  */
-import { compareKeys, keyAfter } from '../../../runtime/base/index.js';
-import { bytes, fields, listOf, varint } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { StateHash } from '../../wal/index.js';
-import type { KeyValueSnapshot, KeyValueStore } from '../kv/key-value-store.js';
-import { readMeta } from '../kv/state-meta.js';
-import { discardKeys, reservedKeysStart } from '../records/reserved-keys.js';
-import type { StoredRange } from '../records/state-doubts.js';
-import { toStoredKey, toUserKey, userKeysEnd } from '../records/state-key.js';
-import { checkCurrent, recordVersion } from '../records/state-record.js';
-import { pagesOf } from '../records/store-cursor.js';
+import { compareKeys, keyAfter } from '../../../runtime/base/index.ts';
+import { bytes, fields, listOf, varint } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { StateHash } from '../../wal/index.ts';
+import type { KeyValueSnapshot, KeyValueStore } from '../kv/key-value-store.ts';
+import { readMeta } from '../kv/state-meta.ts';
+import { discardKeys, reservedKeysStart } from '../records/reserved-keys.ts';
+import type { StoredRange } from '../records/state-doubts.ts';
+import { toStoredKey, toUserKey, userKeysEnd } from '../records/state-key.ts';
+import { checkCurrent, recordVersion } from '../records/state-record.ts';
+import { pagesOf } from '../records/store-cursor.ts';
 
 export interface KeyedRecord {
   readonly key: Uint8Array;

@@ -16,12 +16,12 @@ import {
   type KeyRange,
   keyAfter,
   SerialQueue,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import { closedError } from '../../tables/index.js';
-import type { KeyValueEntry, KeyValueIterator, KeyValueSnapshot } from './key-value-store.js';
-import { type LevelIterators, levelRange } from './leveldb-iterator.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import { closedError } from '../../tables/index.ts';
+import type { KeyValueEntry, KeyValueIterator, KeyValueSnapshot } from './key-value-store.ts';
+import { type LevelIterators, levelRange } from './leveldb-iterator.ts';
 
 type Level = ClassicLevel<Buffer, Buffer>;
 

@@ -16,13 +16,13 @@ import {
   keyAfter,
   printableText,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { DamagedKeyRange } from '../../tables/index.js';
-import { dataKeys, isReserved } from '../records/reserved-keys.js';
-import { toStoredKey, toUserKey, userKeysEnd } from '../records/state-key.js';
-import { recordVersion } from '../records/state-record.js';
-import type { KeyValueIterator, KeyValueStore } from './key-value-store.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { DamagedKeyRange } from '../../tables/index.ts';
+import { dataKeys, isReserved } from '../records/reserved-keys.ts';
+import { toStoredKey, toUserKey, userKeysEnd } from '../records/state-key.ts';
+import { recordVersion } from '../records/state-record.ts';
+import type { KeyValueIterator, KeyValueStore } from './key-value-store.ts';
 
 /** The ranges that one sentence names. */
 const namedMax = 8;

@@ -1,11 +1,11 @@
 /** Reads, counts and removes the keys of a range, in pages. */
-import { pagesOf } from '../records/store-cursor.js';
+import { pagesOf } from '../records/store-cursor.ts';
 import type {
   KeyCount,
   KeyValueEntry,
   KeyValueIterator,
   KeyValueStore,
-} from './key-value-store.js';
+} from './key-value-store.ts';
 
 /** Keys fetched per call. */
 const keysAtOnce = 1_000;

@@ -16,31 +16,31 @@
  */
 import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
-import { assert, bufferOf, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { assert, bufferOf, type KeyRange, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type FileSystem,
   nodeTimers,
   unlessRefused,
   whenReleased,
   withFile,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import {
   type FolderFiles,
   openError,
   type TableBorders,
   watchBorders,
-} from '../../tables/index.js';
-import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';
-import { clearKeys, countKeys } from './key-pages.js';
+} from '../../tables/index.ts';
+import { ClassicSnapshot, withSnapshot } from './classic-snapshot.ts';
+import { clearKeys, countKeys } from './key-pages.ts';
 import type {
   KeyCount,
   KeyValueBatch,
   KeyValueIterator,
   KeyValueSnapshot,
   KeyValueStore,
-} from './key-value-store.js';
-import { LevelIterators } from './leveldb-iterator.js';
+} from './key-value-store.ts';
+import { LevelIterators } from './leveldb-iterator.ts';
 
 /** The private methods of an opened ClassicLevel, which abstract-level wraps. */
 interface RawLevel {

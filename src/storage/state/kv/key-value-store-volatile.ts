@@ -3,8 +3,8 @@
  * snapshot or an iterator only keeps the root of its time.
  */
 
-import { type KeyRange, latin1, must, ThemisError } from '../../../runtime/base/index.js';
-import type { RandomStream } from '../../../runtime/io/index.js';
+import { type KeyRange, latin1, must, ThemisError } from '../../../runtime/base/index.ts';
+import type { RandomStream } from '../../../runtime/io/index.ts';
 import type {
   KeyCount,
   KeyValueBatch,
@@ -13,7 +13,7 @@ import type {
   KeyValueSnapshot,
   KeyValueStore,
   KeyValueStores,
-} from './key-value-store.js';
+} from './key-value-store.ts';
 
 /** Ordered by `key`, and a heap by the random `rank`, which keeps the tree balanced. */
 interface TreapNode {

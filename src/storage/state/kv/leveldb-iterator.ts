@@ -5,9 +5,9 @@
  */
 import type { AbstractSnapshot } from 'abstract-level';
 import type { ClassicLevel } from 'classic-level';
-import { bufferOf, type KeyRange, utf8Bytes } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { KeyValueEntry, KeyValueIterator } from './key-value-store.js';
+import { bufferOf, type KeyRange, utf8Bytes } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { KeyValueEntry, KeyValueIterator } from './key-value-store.ts';
 
 type Key = Buffer | string;
 type RawEntry = [key: Key, value: Buffer];

@@ -1,9 +1,9 @@
 /** Packs entries for `StoreTables.load`, which fills in the checksums of their records. */
-import { viewOf, writeU64 } from '../../../runtime/base/index.js';
-import { toStoredKey } from '../records/state-key.js';
-import { currentHeaderBytes, kindOf, writeVersion } from '../records/state-record.js';
-import { expiryBytes } from '../records/stored-value.js';
-import { PackedEntries } from './packed-entries.js';
+import { viewOf, writeU64 } from '../../../runtime/base/index.ts';
+import { toStoredKey } from '../records/state-key.ts';
+import { currentHeaderBytes, kindOf, writeVersion } from '../records/state-record.ts';
+import { expiryBytes } from '../records/stored-value.ts';
+import { PackedEntries } from './packed-entries.ts';
 
 export class LoadedRecords {
   readonly packed = new PackedEntries();

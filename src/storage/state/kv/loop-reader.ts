@@ -3,8 +3,8 @@
  * no disk and no lock: it gives up instead, also at damage, and the caller then reads in a thread.
  * Keys are stored keys, and results are in `answer` (query-memory.ts).
  */
-import { copiedPart, copyBytes, harmless } from '../../../runtime/base/index.js';
-import type { LevelCalls } from '../../../runtime/kernel/index.js';
+import { copiedPart, copyBytes, harmless } from '../../../runtime/base/index.ts';
+import type { LevelCalls } from '../../../runtime/kernel/index.ts';
 import {
   answer,
   answerEntriesMax,
@@ -16,7 +16,7 @@ import {
   queryStops,
   queryWords,
   wordFields,
-} from './query-memory.js';
+} from './query-memory.ts';
 
 /** Makes values pointers: to the key of `prefix` and the value's bytes from `pointerAt` on. */
 export interface RangeJoin {

@@ -3,10 +3,10 @@
  * (native/leveldb/store.h): the bytes of the key and of the value, each a little-endian u32, then
  * both. `none` stands for the length of a missing value.
  */
-import { bufferOf, copiedPart, copyBytes, viewOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { u32 } from '../records/state-record.js';
-import type { KeyValueBatch, KeyValueEntry, KeyValueIterator } from './key-value-store.js';
+import { bufferOf, copiedPart, copyBytes, viewOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { u32 } from '../records/state-record.ts';
+import type { KeyValueBatch, KeyValueEntry, KeyValueIterator } from './key-value-store.ts';
 
 export const packedHeaderBytes = 8;
 const none = 0xffff_ffff;

@@ -2,9 +2,9 @@
  * The memory through which this thread queries the addon's reader. native/leveldb/reader/reader.h
  * describes each field. An answer is valid until the thread's next query, of any store.
  */
-import { copiedPart, KiB, readU64 } from '../../../runtime/base/index.js';
-import { valueKinds } from '../records/state-record.js';
-import { expiresMsMax, expiryBytes } from '../records/stored-value.js';
+import { copiedPart, KiB, readU64 } from '../../../runtime/base/index.ts';
+import { valueKinds } from '../records/state-record.ts';
+import { expiresMsMax, expiryBytes } from '../records/stored-value.ts';
 
 export const queryKinds = { get: 0, stored: 1, records: 2, joined: 3, count: 4 } as const;
 export const queryStops = {

@@ -1,10 +1,10 @@
 /** The result of the addon's check of records (native/leveldb/record_check.h). */
-import { must, readU64, viewOf } from '../../../runtime/base/index.js';
-import { toUserKey } from '../records/state-key.js';
-import { corrupt, currentExpiry, currentValue } from '../records/state-record.js';
-import type { StoreEntry } from '../records/store-cursor.js';
-import type { CheckedRecords, KeyValueEntry } from './key-value-store.js';
-import { readEntries } from './packed-entries.js';
+import { must, readU64, viewOf } from '../../../runtime/base/index.ts';
+import { toUserKey } from '../records/state-key.ts';
+import { corrupt, currentExpiry, currentValue } from '../records/state-record.ts';
+import type { StoreEntry } from '../records/store-cursor.ts';
+import type { CheckedRecords, KeyValueEntry } from './key-value-store.ts';
+import { readEntries } from './packed-entries.ts';
 
 const offsets = { entries: 0, bytes: 8, expired: 16, digest: 24, end: 32, key: 40 } as const;
 const ends = { rangeEnded: 0, moreFollow: 1, wrongRecord: 2 } as const;

@@ -13,17 +13,17 @@
  * A small batch waits only briefly: it may hold the deletions that free space on a disk that others
  * have filled. A trial write checks for room, because a full btrfs reports no free space.
  */
-import { assert, KiB, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { assert, KiB, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type FileSystem,
   hasDescriptors,
   keepProcessAlive,
   pause,
   type Timing,
-} from '../../../runtime/io/index.js';
-import { makeBallast } from '../../wal/index.js';
-import type { KeyValueBatch, KeyValueStore, KeyValueStores } from './key-value-store.js';
+} from '../../../runtime/io/index.ts';
+import { makeBallast } from '../../wal/index.ts';
+import type { KeyValueBatch, KeyValueStore, KeyValueStores } from './key-value-store.ts';
 
 /** Free space that a batch, and the memtable that it may fill, need. */
 const neededBytes = limits.stateWriteBufferBytes + limits.applyBytesMax;

@@ -1,10 +1,10 @@
 /** Reads the meta record through an iterator, which a snapshot of the store also offers. */
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { metaKey } from '../records/state-key.js';
-import { decodeMeta } from '../records/state-record.js';
-import { firstEntry } from './key-pages.js';
-import type { KeyValueSnapshot } from './key-value-store.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { metaKey } from '../records/state-key.ts';
+import { decodeMeta } from '../records/state-record.ts';
+import { firstEntry } from './key-pages.ts';
+import type { KeyValueSnapshot } from './key-value-store.ts';
 
 export async function readMeta(state: Pick<KeyValueSnapshot, 'iterate'>, kernel: Kernel) {
   const entry = await firstEntry(state.iterate({ gte: metaKey, lte: metaKey }));

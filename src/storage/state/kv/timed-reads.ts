@@ -1,6 +1,6 @@
 /** Reports the reads of a handle that run in threads to the meter of its disk. */
-import type { DiskMeter } from '../../../runtime/io/index.js';
-import type { KeyValueIterator, KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
+import type { DiskMeter } from '../../../runtime/io/index.ts';
+import type { KeyValueIterator, KeyValueSnapshot, KeyValueStore } from './key-value-store.ts';
 
 /** A read of more keys may take long on any disk. */
 const shortReadKeysMax = 16;

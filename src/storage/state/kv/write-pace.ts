@@ -6,7 +6,7 @@
  * level 0. So the writer settles at the rate that compaction sustains, whatever the disk is, and
  * one table more or less changes that rate by less than half.
  */
-import { MiB } from '../../../runtime/base/index.js';
+import { MiB } from '../../../runtime/base/index.ts';
 
 /** Four more than the level-0 tables at which a large state starts a compaction. */
 const unpacedTables = 12;

@@ -1,8 +1,8 @@
 /** The answer of a query with a join, as it passes from one process to another. */
-import { limits } from '../../../runtime/config/index.js';
-import { recordKeyOf } from '../kv/loop-reader.js';
-import { answer, type QueryAnswer } from '../kv/query-memory.js';
-import type { EntryVisitor, StampedJoin, StateQuery } from './newest-ranges.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { recordKeyOf } from '../kv/loop-reader.ts';
+import { answer, type QueryAnswer } from '../kv/query-memory.ts';
+import type { EntryVisitor, StampedJoin, StateQuery } from './newest-ranges.ts';
 
 export interface JoinQuery extends StateQuery {
   readonly join: StampedJoin;

@@ -3,12 +3,12 @@
  * decoder costs as much as the rest of an entry, so short strings do without a call of their own.
  */
 import { isAscii } from 'node:buffer';
-import { viewOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { PackedParts } from '../kv/packed-entries.js';
-import { expiryAt, storedValue, valueKinds } from '../records/state-record.js';
-import type { EntryForm, FormedEntry, PartForm } from '../records/store-cursor.js';
-import type { HasExpired } from '../records/stored-value.js';
+import { viewOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { PackedParts } from '../kv/packed-entries.ts';
+import { expiryAt, storedValue, valueKinds } from '../records/state-record.ts';
+import type { EntryForm, FormedEntry, PartForm } from '../records/store-cursor.ts';
+import type { HasExpired } from '../records/stored-value.ts';
 
 /** Longer keys are faster through the decoder. */
 const spelledBytesMax = 40;

@@ -34,9 +34,9 @@ import {
   type KeyInterval,
   type KeyRange,
   keyAfter,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { PendingSearch, PendingWindow } from '../apply/pending-order.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { PendingSearch, PendingWindow } from '../apply/pending-order.ts';
 import {
   leavesNoValue,
   operationExpiry,
@@ -44,16 +44,16 @@ import {
   operationKind,
   operationKinds,
   operationValue,
-} from '../records/command.js';
+} from '../records/command.ts';
 import {
   asBytes,
   type EntryForm,
   type FormedEntry,
   type StoreCursor,
   type StoreEntry,
-} from '../records/store-cursor.js';
-import { BlobReference, type HasExpired } from '../records/stored-value.js';
-import { cursorClosed, type VersionedCursor } from './versioned-cursor.js';
+} from '../records/store-cursor.ts';
+import { BlobReference, type HasExpired } from '../records/stored-value.ts';
+import { cursorClosed, type VersionedCursor } from './versioned-cursor.ts';
 
 export interface PendingCursorDeps {
   readonly range: KeyRange;

@@ -7,21 +7,21 @@
  * has only some of those keys, and is exact for the others only if they are not pending.
  */
 
-import { copyBytes, ScratchBytes } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { PendingIndex } from '../apply/pending-index.js';
-import { valueKindOf } from '../cache/record-cache.js';
-import type { LoopReader } from '../kv/loop-reader.js';
-import { PackedEntries } from '../kv/packed-entries.js';
+import { copyBytes, ScratchBytes } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { PendingIndex } from '../apply/pending-index.ts';
+import { valueKindOf } from '../cache/record-cache.ts';
+import type { LoopReader } from '../kv/loop-reader.ts';
+import { PackedEntries } from '../kv/packed-entries.ts';
 import {
   nextOperation,
   operationHeaderBytes,
   operationKey,
   operationValueBytes,
-} from '../records/command.js';
-import { toStoredKey } from '../records/state-key.js';
-import { currentHeaderBytes, sealRecord, writeVersion } from '../records/state-record.js';
+} from '../records/command.ts';
+import { toStoredKey } from '../records/state-key.ts';
+import { currentHeaderBytes, sealRecord, writeVersion } from '../records/state-record.ts';
 
 const entries = new PackedEntries();
 const records = new ScratchBytes();

@@ -2,11 +2,11 @@
  * Reads a range of stored keys on the event loop, slice by slice, and keeps its position.
  * After a slice that gives up the position is unchanged, so that a thread can read the rest.
  */
-import { compareKeys, type KeyInterval, keyAfter } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { KeyGap } from '../cache/key-gaps.js';
-import type { ReadCache } from '../cache/read-cache.js';
-import type { ScannedRange } from '../kv/key-value-store.js';
+import { compareKeys, type KeyInterval, keyAfter } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { KeyGap } from '../cache/key-gaps.ts';
+import type { ReadCache } from '../cache/read-cache.ts';
+import type { ScannedRange } from '../kv/key-value-store.ts';
 import {
   nextKeyOfSlice,
   type RangeJoin,
@@ -14,14 +14,14 @@ import {
   type SliceSource,
   spentNs,
   wasCached,
-} from '../kv/loop-reader.js';
-import { answer, queryKinds, queryStops } from '../kv/query-memory.js';
-import { toStoredKey, userKeysEnd } from '../records/state-key.js';
-import { valueKinds } from '../records/state-record.js';
-import type { EntryForm, FormedEntry } from '../records/store-cursor.js';
-import type { HasExpired } from '../records/stored-value.js';
-import { costOfNs, costOfPacked, costs, type LoopBudget } from './loop-budget.js';
-import { isExpired, PageEntries } from './page-entries.js';
+} from '../kv/loop-reader.ts';
+import { answer, queryKinds, queryStops } from '../kv/query-memory.ts';
+import { toStoredKey, userKeysEnd } from '../records/state-key.ts';
+import { valueKinds } from '../records/state-record.ts';
+import type { EntryForm, FormedEntry } from '../records/store-cursor.ts';
+import type { HasExpired } from '../records/stored-value.ts';
+import { costOfNs, costOfPacked, costs, type LoopBudget } from './loop-budget.ts';
+import { isExpired, PageEntries } from './page-entries.ts';
 
 export interface SliceContext {
   readonly budget: LoopBudget;

@@ -10,10 +10,10 @@
  * are in the store. Until the tick ends the store can gain only writes that were in flight at the
  * call: the result is at least as new as the call, and not newer than its answer.
  */
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { atEndOfTick, type Clock, nodeClock } from '../../../runtime/io/index.js';
-import type { KeyValueStore } from '../kv/key-value-store.js';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { atEndOfTick, type Clock, nodeClock } from '../../../runtime/io/index.ts';
+import type { KeyValueStore } from '../kv/key-value-store.ts';
 
 interface PendingGet {
   readonly resolve: (record: Buffer | undefined) => void;

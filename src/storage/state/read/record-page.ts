@@ -11,20 +11,20 @@
  *
  * The zeros are ASCII, so that several values decode as one string (page-entries.ts).
  */
-import { viewOf } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { packedHeaderBytes } from '../kv/packed-entries.js';
-import { escapeBytesAt } from '../records/state-key.js';
+import { viewOf } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { packedHeaderBytes } from '../kv/packed-entries.ts';
+import { escapeBytesAt } from '../records/state-key.ts';
 import {
   corrupt,
   crcBytes,
   currentHeaderBytes,
   kindOfRecord,
   recordVersion,
-} from '../records/state-record.js';
-import type { EntryForm, FormedEntry } from '../records/store-cursor.js';
-import type { HasExpired } from '../records/stored-value.js';
-import { isExpired, PageEntries } from './page-entries.js';
+} from '../records/state-record.ts';
+import type { EntryForm, FormedEntry } from '../records/store-cursor.ts';
+import type { HasExpired } from '../records/stored-value.ts';
+import { isExpired, PageEntries } from './page-entries.ts';
 
 /** The entries of the newest page, by their number. Columns spare a scan an object for each. */
 let columns = columnsFor(0);

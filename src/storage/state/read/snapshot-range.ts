@@ -2,12 +2,12 @@
  * A range of stored keys at a snapshot of LevelDB. The event loop reads it as long as memory can
  * answer, and a thread reads the rest.
  */
-import { keyAfter } from '../../../runtime/base/index.js';
-import type { KeyValueIterator, KeyValueSnapshot } from '../kv/key-value-store.js';
-import type { SliceSource } from '../kv/loop-reader.js';
-import { lastKeyOf, nextPacked } from '../kv/packed-entries.js';
-import { costOfValue, type LoopBudget } from './loop-budget.js';
-import type { RangeSlices } from './range-slices.js';
+import { keyAfter } from '../../../runtime/base/index.ts';
+import type { KeyValueIterator, KeyValueSnapshot } from '../kv/key-value-store.ts';
+import type { SliceSource } from '../kv/loop-reader.ts';
+import { lastKeyOf, nextPacked } from '../kv/packed-entries.ts';
+import { costOfValue, type LoopBudget } from './loop-budget.ts';
+import type { RangeSlices } from './range-slices.ts';
 
 export class SnapshotRange {
   readonly #snapshot: KeyValueSnapshot;

@@ -6,15 +6,15 @@ import {
   type KeyInterval,
   type KeyRange,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { KeyValueSnapshot, KeyValueStore } from '../kv/key-value-store.js';
-import type { LiveSnapshots } from '../records/live-snapshots.js';
-import { asBytes, type EntryForm, type FormedEntry } from '../records/store-cursor.js';
-import type { HasExpired, VersionedEntry } from '../records/stored-value.js';
-import { costs } from './loop-budget.js';
-import type { SliceContext } from './range-slices.js';
-import { VersionedRecords } from './versioned-records.js';
+} from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { KeyValueSnapshot, KeyValueStore } from '../kv/key-value-store.ts';
+import type { LiveSnapshots } from '../records/live-snapshots.ts';
+import { asBytes, type EntryForm, type FormedEntry } from '../records/store-cursor.ts';
+import type { HasExpired, VersionedEntry } from '../records/stored-value.ts';
+import { costs } from './loop-budget.ts';
+import type { SliceContext } from './range-slices.ts';
+import { VersionedRecords } from './versioned-records.ts';
 
 export interface VersionedCursorDeps extends SliceContext {
   readonly store: KeyValueStore;

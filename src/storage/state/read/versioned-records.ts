@@ -4,25 +4,25 @@
  * qualifies.
  */
 
-import { compareBytes, type KeyInterval } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { KeyValueEntry, KeyValueSnapshot } from '../kv/key-value-store.js';
-import type { SliceSource } from '../kv/loop-reader.js';
-import { readEntries } from '../kv/packed-entries.js';
-import { answer, queryKinds } from '../kv/query-memory.js';
-import { historyBound, historyRange, userKeyOfReserved } from '../records/state-key.js';
-import { corrupt, decodeHistory } from '../records/state-record.js';
-import { asBytes, asUnused, type EntryForm, type FormedEntry } from '../records/store-cursor.js';
-import type { HasExpired, VersionedEntry } from '../records/stored-value.js';
+import { compareBytes, type KeyInterval } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { KeyValueEntry, KeyValueSnapshot } from '../kv/key-value-store.ts';
+import type { SliceSource } from '../kv/loop-reader.ts';
+import { readEntries } from '../kv/packed-entries.ts';
+import { answer, queryKinds } from '../kv/query-memory.ts';
+import { historyBound, historyRange, userKeyOfReserved } from '../records/state-key.ts';
+import { corrupt, decodeHistory } from '../records/state-record.ts';
+import { asBytes, asUnused, type EntryForm, type FormedEntry } from '../records/store-cursor.ts';
+import type { HasExpired, VersionedEntry } from '../records/stored-value.ts';
 import {
   RangeSlices,
   type SliceContext,
   type StoredInterval,
   storedInterval,
-} from './range-slices.js';
-import { RecordPage } from './record-page.js';
-import { SnapshotRange } from './snapshot-range.js';
+} from './range-slices.ts';
+import { RecordPage } from './record-page.ts';
+import { SnapshotRange } from './snapshot-range.ts';
 
 /** History entries fetched at a time. */
 const historyChunk = 256;

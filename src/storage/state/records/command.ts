@@ -19,8 +19,8 @@
  * 8 + 16 + 100 = 124 bytes; with the command's header 132.
  * The version of a command's writes is the index of its record.
  */
-import { u32, writeU32 } from './state-record.js';
-import { expiresMsMax, expiryBytes, manifestBytesMin } from './stored-value.js';
+import { u32, writeU32 } from './state-record.ts';
+import { expiresMsMax, expiryBytes, manifestBytesMin } from './stored-value.ts';
 
 export const commandHeaderBytes = 8;
 export const operationHeaderBytes = 8;

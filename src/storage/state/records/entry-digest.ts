@@ -3,7 +3,7 @@
  * versions, so a copy has the digest of its source, and parts can be added up.
  * native/leveldb/record_check.cc computes the same.
  */
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 
 export class EntryDigest {
   readonly #kernel: Kernel;

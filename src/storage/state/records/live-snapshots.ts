@@ -14,8 +14,8 @@
  * not below any that was published as committed before. So a thread that reads "committed up to V"
  * and then this table finds every snapshot below V that will ever need a value that V replaces.
  */
-import { assert, lowerBound, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { assert, lowerBound, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 const countWord = 0;
 const usedWord = 1;

@@ -4,8 +4,8 @@
  * neither name nor list them: every key from a user is checked here.
  */
 
-import { compareBytes, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { compareBytes, type KeyRange, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 const prefixBytes = 16;
 

@@ -11,11 +11,11 @@
  * Ids, starts and floors never fall from one run to the next. On nodes, the first record starts at
  * 0. The id 0 then stands for any run, since positions and backups of 0.5.0 name none.
  */
-import { unpooled, viewOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { RandomStream } from '../../../runtime/io/index.js';
-import { runsKey, versionFloorKey } from './reserved-keys.js';
-import { clockVersion, eraOf, floorOf } from './version-floor.js';
+import { unpooled, viewOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { RandomStream } from '../../../runtime/io/index.ts';
+import { runsKey, versionFloorKey } from './reserved-keys.ts';
+import { clockVersion, eraOf, floorOf } from './version-floor.ts';
 
 const fields = { id: 0, start: 8, floor: 16 };
 const runBytes = 24;

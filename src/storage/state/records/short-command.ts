@@ -21,15 +21,15 @@
  * All integers are little-endian. No entry between the two writes the record, so every state that
  * is about to apply the short command has the record, with `index` as its version.
  */
-import { compareBytes, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
+import { compareBytes, readU64, viewOf, writeU64 } from '../../../runtime/base/index.ts';
 import {
   commandHeaderBytes,
   nextOperation,
   operationKey,
   operationKeyBytes,
   operationValue,
-} from './command.js';
-import { u32, writeU32 } from './state-record.js';
+} from './command.ts';
+import { u32, writeU32 } from './state-record.ts';
 
 const headerBytes = 12;
 const referenceBytes = 16;

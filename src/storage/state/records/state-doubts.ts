@@ -8,7 +8,7 @@
  *
  * Numbers are varints, and each key follows its length. The crc covers the rest.
  */
-import { compareKeys, keyAfter } from '../../../runtime/base/index.js';
+import { compareKeys, keyAfter } from '../../../runtime/base/index.ts';
 import {
   bodyOf,
   bodyReader,
@@ -17,11 +17,11 @@ import {
   flag,
   listOf,
   varint,
-} from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { DamagedKeyRange } from '../../tables/index.js';
-import { doubtsKey, userKeysEnd } from './state-key.js';
+} from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { DamagedKeyRange } from '../../tables/index.ts';
+import { doubtsKey, userKeysEnd } from './state-key.ts';
 import {
   corrupt,
   crcBytes,
@@ -29,7 +29,7 @@ import {
   hasValidCrc,
   type StateMeta,
   sealRecord,
-} from './state-record.js';
+} from './state-record.ts';
 
 /** Stored keys from `from` up to, but without, `to`. */
 export interface StoredRange {

@@ -22,7 +22,7 @@
  * Escaping makes a key self-delimiting and keeps its order: 00 becomes 00 FF, and 00 00 ends it.
  * Example: the key 61 00 is escaped as 61 00 FF 00 00.
  */
-import { assert } from '../../../runtime/base/index.js';
+import { assert } from '../../../runtime/base/index.ts';
 
 const escapeByte = 0xfe;
 const reservedByte = 0xff;

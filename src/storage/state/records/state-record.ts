@@ -33,15 +33,15 @@
  *
  * Example: the value of 100 bytes of a 16-byte key takes 112 bytes.
  */
-import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   BlobReference,
   expiresMsMax,
   expiryBytes,
   manifestBytesMin,
   type StoredValue,
-} from './stored-value.js';
+} from './stored-value.ts';
 
 export const currentHeaderBytes = 12;
 export const historyHeaderBytes = 20;

@@ -1,6 +1,6 @@
 /** Cursors over entries in the order of their keys. */
-import { limits } from '../../../runtime/config/index.js';
-import { BlobReference, type StoredValue } from './stored-value.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { BlobReference, type StoredValue } from './stored-value.ts';
 
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
 export type StoreEntry = [key: Uint8Array, value: StoredValue, expiresMs?: number];

@@ -4,7 +4,7 @@
  * The state stores a manifest like any value and reads one field of it: the number of the blob, an
  * integer below 2^53 at a fixed offset. The rest is opaque here.
  */
-import { readU64, viewOf } from '../../../runtime/base/index.js';
+import { readU64, viewOf } from '../../../runtime/base/index.ts';
 
 /** Where the number of the blob lies in a manifest, as a little-endian u64. */
 export const blobOffset = 8;

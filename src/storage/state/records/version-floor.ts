@@ -15,8 +15,8 @@
  * Each open raises the floor of the entries that it logs: see runs.ts.
  * Integers are little-endian; readers ignore further bytes, and a record may end before the era.
  */
-import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { readU64, ThemisError, viewOf, writeU64 } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 /** Upper bound on the number of entries in a shard's log. */
 export const logIndexesMax = 2 ** 40;

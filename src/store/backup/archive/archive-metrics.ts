@@ -1,7 +1,7 @@
 /** The metrics of an archive; a store without one has none of them. */
 
-import { MetricsArena } from '../../../runtime/telemetry/index.js';
-import type { ArchiveStatus } from '../../contract/index.js';
+import { MetricsArena } from '../../../runtime/telemetry/index.ts';
+import type { ArchiveStatus } from '../../contract/index.ts';
 
 export class ArchiveMetrics {
   readonly #arena = new MetricsArena();

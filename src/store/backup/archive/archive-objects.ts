@@ -11,8 +11,8 @@
  */
 
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
-import { codeOf, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { ArchiveLocation } from '../../../runtime/config/index.js';
+import { codeOf, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import type { ArchiveLocation } from '../../../runtime/config/index.ts';
 import {
   BucketObjects,
   nodeBackgroundFiles,
@@ -21,10 +21,10 @@ import {
   partialFolder,
   type Runtime,
   WatchedObjects,
-} from '../../../runtime/io/index.js';
-import { descriptorName } from './descriptor-name.js';
-import { fingerprintOf, ObjectEnvelope } from './envelope.js';
-import type { ReusedBytes } from './reused-bytes.js';
+} from '../../../runtime/io/index.ts';
+import { descriptorName } from './descriptor-name.ts';
+import { fingerprintOf, ObjectEnvelope } from './envelope.ts';
+import type { ReusedBytes } from './reused-bytes.ts';
 
 export const replacedText = 'another archive is in its place; restart the store to go on in that';
 export const mainBranch = 'main';

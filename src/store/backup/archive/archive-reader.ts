@@ -1,12 +1,12 @@
 /** An archive as restores and commands read it. */
 
-import { type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
-import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import { type Clock, nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
-import { joinedStores, type Lineage } from '../lineage.js';
-import type { BeforeFinish, RestoreSource } from '../restore-source.js';
-import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
+import { type KeyRange, must, ThemisError } from '../../../runtime/base/index.ts';
+import { archiveLocationOf, limits } from '../../../runtime/config/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import { type Clock, nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.ts';
+import { joinedStores, type Lineage } from '../lineage.ts';
+import type { BeforeFinish, RestoreSource } from '../restore-source.ts';
+import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.ts';
 import {
   afterSilence,
   ambiguityOf,
@@ -16,13 +16,13 @@ import {
   originalOf,
   readBranches,
   recordSuccessor,
-} from './branches.js';
-import { listNotes } from './large-values.js';
-import { ArchiveMoment, type ReplayListener } from './moment.js';
-import { handOver } from './ownership.js';
-import { type ArchiveHeader, floorIn, seemsRunning } from './segments.js';
-import { type ArchiveSpan, restoredMsOf, spanAt, timeText } from './spans.js';
-import { logsOf } from './store-cuts.js';
+} from './branches.ts';
+import { listNotes } from './large-values.ts';
+import { ArchiveMoment, type ReplayListener } from './moment.ts';
+import { handOver } from './ownership.ts';
+import { type ArchiveHeader, floorIn, seemsRunning } from './segments.ts';
+import { type ArchiveSpan, restoredMsOf, spanAt, timeText } from './spans.ts';
+import { logsOf } from './store-cuts.ts';
 
 /** The caller keeps the process alive. Throws THEMIS_ARCHIVE_FOREIGN, _KEY and _UNAVAILABLE. */
 export async function openArchive(

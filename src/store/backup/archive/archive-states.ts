@@ -12,8 +12,8 @@
  * 5. A state that ships nothing has a problem and an event, which name the cause.
  * 6. While the archive makes progress, writes are slowed to its rate (backpressure.ts).
  */
-import { codeOf, type EventLevel } from '../../../runtime/base/index.js';
-import type { ArchiveStatus } from '../../contract/index.js';
+import { codeOf, type EventLevel } from '../../../runtime/base/index.ts';
+import type { ArchiveStatus } from '../../contract/index.ts';
 
 interface StateRule {
   readonly shown: ArchiveStatus['state'];

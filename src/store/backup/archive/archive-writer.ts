@@ -1,26 +1,26 @@
 /** Writes a store's archive. A writer lives for one `open`, or one term of the metadata leader. */
 
 import { randomUUID } from 'node:crypto';
-import { harmless, isThemisError, must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import { harmless, isThemisError, must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   floorOf,
   floorSetMs,
   unlessDamaged,
   versionFloorKey,
-} from '../../../storage/state/index.js';
-import { newestRuns } from '../lineage.js';
-import { type ArchiveObjects, archiveAway, archiveCorrupt, mainBranch } from './archive-objects.js';
-import { BaseKeeper } from './base-keeper.js';
-import { listBases } from './bases.js';
-import { type BranchRecord, childName, readBranchRecord, recordBranch } from './branches.js';
-import { CutQueue } from './cut-queue.js';
-import { isBlank, type Standing, StoreHistories } from './histories.js';
-import { type ChainBreak, ChainWatch } from './holes.js';
-import type { JobDeps } from './lacking-values.js';
-import { fenced, isAbandoned, requireOwner } from './ownership.js';
-import { RunningCuts } from './running-cuts.js';
+} from '../../../storage/state/index.ts';
+import { newestRuns } from '../lineage.ts';
+import { type ArchiveObjects, archiveAway, archiveCorrupt, mainBranch } from './archive-objects.ts';
+import { BaseKeeper } from './base-keeper.ts';
+import { listBases } from './bases.ts';
+import { type BranchRecord, childName, readBranchRecord, recordBranch } from './branches.ts';
+import { CutQueue } from './cut-queue.ts';
+import { isBlank, type Standing, StoreHistories } from './histories.ts';
+import { type ChainBreak, ChainWatch } from './holes.ts';
+import type { JobDeps } from './lacking-values.ts';
+import { fenced, isAbandoned, requireOwner } from './ownership.ts';
+import { RunningCuts } from './running-cuts.ts';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
@@ -28,12 +28,12 @@ import {
   floorIn,
   readHead,
   segmentName,
-} from './segments.js';
-import { Shipper } from './shipper.js';
-import { type ArchivedStore, type CutVersions, type HeldCut, logsOf } from './store-cuts.js';
-import { gapsSince, type TimeSpan } from './timeline.js';
-import { WaitingCuts } from './waiting-cuts.js';
-import { OwnProgress } from './writer-progress.js';
+} from './segments.ts';
+import { Shipper } from './shipper.ts';
+import { type ArchivedStore, type CutVersions, type HeldCut, logsOf } from './store-cuts.ts';
+import { gapsSince, type TimeSpan } from './timeline.ts';
+import { WaitingCuts } from './waiting-cuts.ts';
+import { OwnProgress } from './writer-progress.ts';
 
 export interface ArchiveWriterDeps extends JobDeps {
   readonly store: ArchivedStore;

@@ -12,30 +12,30 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
-} from '../../../runtime/base/index.js';
+} from '../../../runtime/base/index.ts';
 import {
   type ArchiveLocation,
   archiveLocationOf,
   limits,
   type ThemisOptions,
-} from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import { isWithin, pause, type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
-import { loadKernel } from '../../../runtime/kernel/index.js';
-import { folderOnThread } from '../../../runtime/pool/index.js';
-import type { MetricsArena } from '../../../runtime/telemetry/index.js';
-import { isReserved } from '../../../storage/state/index.js';
+} from '../../../runtime/config/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import { isWithin, pause, type TimerHandle, wholePath, within } from '../../../runtime/io/index.ts';
+import { loadKernel } from '../../../runtime/kernel/index.ts';
+import { folderOnThread } from '../../../runtime/pool/index.ts';
+import type { MetricsArena } from '../../../runtime/telemetry/index.ts';
+import { isReserved } from '../../../storage/state/index.ts';
 import type {
   ArchiveProgress,
   ArchiveStatus,
   DataStore,
   NodeReport,
   RunningArchive,
-} from '../../contract/index.js';
-import { ArchiveNote } from '../../core/index.js';
-import type { Latch, WriteOrder } from '../../writes/index.js';
-import { Pace } from '../pace.js';
-import { ArchiveMetrics } from './archive-metrics.js';
+} from '../../contract/index.ts';
+import { ArchiveNote } from '../../core/index.ts';
+import type { Latch, WriteOrder } from '../../writes/index.ts';
+import { Pace } from '../pace.ts';
+import { ArchiveMetrics } from './archive-metrics.ts';
 import {
   type AccessDeps,
   ArchiveObjects,
@@ -43,19 +43,19 @@ import {
   archiveAway,
   readSecret,
   replacedText,
-} from './archive-objects.js';
-import { openArchive, type RestorePoint, restorePointAt } from './archive-reader.js';
-import { type ArchiveState, isLasting, ruleIn, stateAfterFailure } from './archive-states.js';
-import { ArchiveWriter, type RoundKind } from './archive-writer.js';
-import { Backpressure } from './backpressure.js';
-import { isBlank } from './histories.js';
-import type { ChainBreak } from './holes.js';
-import { RivalWatch } from './rival-watch.js';
-import type { ArchiveSegment } from './segments.js';
-import { timeText } from './spans.js';
-import { decideStart, findingOf, inspectArchive, type StoreCondition } from './start-table.js';
-import type { ArchivedStore } from './store-cuts.js';
-import { AskedProgress } from './writer-progress.js';
+} from './archive-objects.ts';
+import { openArchive, type RestorePoint, restorePointAt } from './archive-reader.ts';
+import { type ArchiveState, isLasting, ruleIn, stateAfterFailure } from './archive-states.ts';
+import { ArchiveWriter, type RoundKind } from './archive-writer.ts';
+import { Backpressure } from './backpressure.ts';
+import { isBlank } from './histories.ts';
+import type { ChainBreak } from './holes.ts';
+import { RivalWatch } from './rival-watch.ts';
+import type { ArchiveSegment } from './segments.ts';
+import { timeText } from './spans.ts';
+import { decideStart, findingOf, inspectArchive, type StoreCondition } from './start-table.ts';
+import type { ArchivedStore } from './store-cuts.ts';
+import { AskedProgress } from './writer-progress.ts';
 
 export type ArchiveOptions = Pick<
   ThemisOptions,

@@ -14,11 +14,11 @@
  *
  * The window of cross-shard commits follows the duration of the writer's cuts instead.
  */
-import { must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock, Runtime } from '../../../runtime/io/index.js';
-import type { ArchiveProgress } from '../../contract/index.js';
-import { CommitWindow, type WriteLimits, WriteThrottle } from '../../writes/index.js';
+import { must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock, Runtime } from '../../../runtime/io/index.ts';
+import type { ArchiveProgress } from '../../contract/index.ts';
+import { CommitWindow, type WriteLimits, WriteThrottle } from '../../writes/index.ts';
 
 interface ByteCount {
   readonly atMs: number;

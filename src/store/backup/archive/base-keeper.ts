@@ -13,9 +13,9 @@
  * *predecessor's base* lacks the writes of clients during the restore, and has other manifests for
  * large values, so no hash matches its replay. The store replaces it after `archiveInheritedMs`.
  */
-import { assert, messageOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
+import { assert, messageOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.ts';
 import {
   type BaseDescriptor,
   expireBefore,
@@ -24,20 +24,20 @@ import {
   readBase,
   renewBase,
   writeBase,
-} from './bases.js';
-import { expireBranches } from './branches.js';
-import { type JobDeps, LackingValues } from './lacking-values.js';
+} from './bases.ts';
+import { expireBranches } from './branches.ts';
+import { type JobDeps, LackingValues } from './lacking-values.ts';
 import type {
   ArchiveHeader,
   ArchiveSegment,
   BaseName,
   ReplayRoute,
   StateCheck,
-} from './segments.js';
-import { newestRoute, readContents } from './spans.js';
-import type { HeldCut } from './store-cuts.js';
-import { ageAt, pauseMsMax } from './timeline.js';
-import { scrubValues } from './value-scrub.js';
+} from './segments.ts';
+import { newestRoute, readContents } from './spans.ts';
+import type { HeldCut } from './store-cuts.ts';
+import { ageAt, pauseMsMax } from './timeline.ts';
+import { scrubValues } from './value-scrub.ts';
 
 const jobNames = {
   base: 'Writing a base',

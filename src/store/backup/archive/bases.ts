@@ -7,12 +7,12 @@
  * While the state is unchanged, a new descriptor names the parts of the previous base.
  */
 
-import { type CommandOperation, nameOf } from '../../../protocols/transaction/index.js';
-import { inParallel, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { partialFolder } from '../../../runtime/io/index.js';
-import type { Lineage } from '../lineage.js';
-import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
-import type { LackingValues } from './lacking-values.js';
+import { type CommandOperation, nameOf } from '../../../protocols/transaction/index.ts';
+import { inParallel, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { partialFolder } from '../../../runtime/io/index.ts';
+import type { Lineage } from '../lineage.ts';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.ts';
+import type { LackingValues } from './lacking-values.ts';
 import {
   identityOfManifest,
   largeAtOnce,
@@ -23,17 +23,17 @@ import {
   readValue,
   referenceOf,
   valueNameOf,
-} from './large-values.js';
-import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.js';
+} from './large-values.ts';
+import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.ts';
 import {
   type ArchiveSegment,
   type BaseName,
   digitsOf,
   segmentName,
   segmentNumbers,
-} from './segments.js';
-import type { HeldCut } from './store-cuts.js';
-import type { ReusedValue } from './value-scrub.js';
+} from './segments.ts';
+import type { HeldCut } from './store-cuts.ts';
+import type { ReusedValue } from './value-scrub.ts';
 
 export interface BaseDescriptor extends BaseName {
   /** The fingerprint of its segment. */

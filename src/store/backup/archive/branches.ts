@@ -7,17 +7,17 @@
  *   value  JSON: BranchRecord
  */
 import { createHash } from 'node:crypto';
-import { groupOf } from '../../../protocols/metadata/index.js';
-import { invalid, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { historyKeysStart } from '../../../storage/state/index.js';
-import type { WatchedLogs } from '../../watch/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
-import { removeAll } from './bases.js';
-import { type GroupPoint, newestPoints } from './histories.js';
-import { type ArchiveSegment, type Fork, seemsRunning } from './segments.js';
-import { type ArchiveContents, readContents, timeText } from './spans.js';
-import { pauseMsMax } from './timeline.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
+import { invalid, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { historyKeysStart } from '../../../storage/state/index.ts';
+import type { WatchedLogs } from '../../watch/index.ts';
+import type { ArchiveObjects } from './archive-objects.ts';
+import { removeAll } from './bases.ts';
+import { type GroupPoint, newestPoints } from './histories.ts';
+import { type ArchiveSegment, type Fork, seemsRunning } from './segments.ts';
+import { type ArchiveContents, readContents, timeText } from './spans.ts';
+import { pauseMsMax } from './timeline.ts';
 
 export interface BranchRecord extends Pick<Fork, 'inherited' | 'isCopy' | 'rolledBackToMs'> {
   readonly branch: string;

@@ -4,9 +4,9 @@
  * Beyond its bounds, the queue first drops cuts whose neighbours are too close for a gap. Only an
  * outage fills it so far that it drops others.
  */
-import { commandOperationBytes } from '../../../protocols/transaction/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { CutVersions, HeldCut } from './store-cuts.js';
+import { commandOperationBytes } from '../../../protocols/transaction/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { CutVersions, HeldCut } from './store-cuts.ts';
 
 /** Invariant: only queued cuts keep a snapshot here. */
 export class CutQueue {

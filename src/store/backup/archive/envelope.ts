@@ -15,8 +15,8 @@
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import * as zlib from 'node:zlib';
-import { KiB, SerialQueue } from '../../../runtime/base/index.js';
-import type { ReusedBytes } from './reused-bytes.js';
+import { KiB, SerialQueue } from '../../../runtime/base/index.ts';
+import type { ReusedBytes } from './reused-bytes.ts';
 
 const [headerBytes, saltBytes, tagBytes, hashBytes] = [8, 32, 16, 32];
 const versionOffset = 4;

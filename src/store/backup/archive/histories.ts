@@ -11,11 +11,11 @@
  * second key, too, which ends with "/" and its term modulo `termSlots`.
  */
 
-import { groupOf } from '../../../protocols/metadata/index.js';
-import { eachInParallel, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
+import { eachInParallel, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { within } from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   asInternal,
   BlobReference,
@@ -23,9 +23,9 @@ import {
   pagesOf,
   type StoreEntry,
   userRange,
-} from '../../../storage/state/index.js';
-import type { WatchedLogs } from '../../watch/index.js';
-import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
+} from '../../../storage/state/index.ts';
+import type { WatchedLogs } from '../../watch/index.ts';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.ts';
 import {
   type HistoryPoint,
   haveSameCommands,
@@ -33,14 +33,14 @@ import {
   LogHistory,
   originPoint,
   randomPoint,
-} from './history.js';
+} from './history.ts';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
   readSegment,
   type ShardProgress,
-} from './segments.js';
-import { type ArchivedStore, ShardLogReader } from './store-cuts.js';
+} from './segments.ts';
+import { type ArchivedStore, ShardLogReader } from './store-cuts.ts';
 
 /**
  * How the store's logs relate to the archive.

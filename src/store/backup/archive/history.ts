@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   belongsToData,
   commandHeaderBytes,
@@ -13,8 +13,8 @@ import {
   nextOperation,
   operationHeaderBytes,
   operationKeyBytes,
-} from '../../../storage/state/index.js';
-import type { ChangePage } from '../../watch/index.js';
+} from '../../../storage/state/index.ts';
+import type { ChangePage } from '../../watch/index.ts';
 
 /** CRC32C and CRC32. Either alone is blind to a value that ends with its own CRC of that kind. */
 type ChainedSums = readonly [number, number];

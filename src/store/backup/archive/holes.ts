@@ -1,9 +1,9 @@
 /** Finds the times that cannot be restored because an object is missing. It only lists names. */
-import type { ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import { type ArchiveObjects, archiveCorrupt, nullIfCorrupt } from './archive-objects.js';
-import { baseObjectName, hasExpired, listBases, missingPart, readBase } from './bases.js';
+import type { ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import { type ArchiveObjects, archiveCorrupt, nullIfCorrupt } from './archive-objects.ts';
+import { baseObjectName, hasExpired, listBases, missingPart, readBase } from './bases.ts';
 import {
   type ArchiveSegment,
   firstMissing,
@@ -11,9 +11,9 @@ import {
   readSegment,
   segmentName,
   segmentsOn,
-} from './segments.js';
-import type { ArchiveSpan } from './spans.js';
-import { type TimeSpan, withoutGaps } from './timeline.js';
+} from './segments.ts';
+import type { ArchiveSpan } from './spans.ts';
+import { type TimeSpan, withoutGaps } from './timeline.ts';
 
 export interface ChainBreak {
   /** A sentence without its period. */

@@ -13,17 +13,17 @@ import {
   keyOf,
   nameOf,
   readCommand,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 import {
   bufferOf,
   eachInParallel,
   isThemisError,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import { type Clock, unlessRejected } from '../../../runtime/io/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
+} from '../../../runtime/base/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import { type Clock, unlessRejected } from '../../../runtime/io/index.ts';
+import type { ArchiveObjects } from './archive-objects.ts';
 import {
   isLacking,
   largeAtOnce,
@@ -32,9 +32,9 @@ import {
   noteNameOf,
   valueNameOf,
   writeValue,
-} from './large-values.js';
-import { commandOf } from './runs.js';
-import type { HeldCut } from './store-cuts.js';
+} from './large-values.ts';
+import { commandOf } from './runs.ts';
+import type { HeldCut } from './store-cuts.ts';
 
 /** A large value in the archive; `value` is its reference. */
 export interface ArchivedBlob {

@@ -9,9 +9,9 @@
  * could not read has a note instead: see lacking-values.ts.
  */
 import { createHash } from 'node:crypto';
-import { bufferOf, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
-import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
-import { digitsOf } from './segments.js';
+import { bufferOf, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.ts';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.ts';
+import { digitsOf } from './segments.ts';
 
 const partBytes = 4 * MiB;
 const [segmentDigits, identityDigits] = [12, 32];

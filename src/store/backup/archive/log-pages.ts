@@ -2,10 +2,10 @@
  * The pages of one shard's log, in order. A page from another node takes a round trip through two
  * busy event loops, so the next pages are read while the caller ships the current page.
  */
-import { harmless, isLeaderLost, isThemisError, KiB, MiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ChangeFeed, ChangePage, WatchedLogs } from '../../watch/index.js';
-import { dataRange } from '../restore-source.js';
+import { harmless, isLeaderLost, isThemisError, KiB, MiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ChangeFeed, ChangePage, WatchedLogs } from '../../watch/index.ts';
+import { dataRange } from '../restore-source.ts';
 
 /** A shorter page has probably reached the end of the log. */
 const longPageBytes = 128 * KiB;

@@ -1,18 +1,18 @@
 /** The state of a store at one moment of its archive: a base, and the log after it. */
 
-import { type CommandOperation, isInRange, nameOf } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { assert, bufferOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { BlobReference, type StoreCursor, type StoreEntry } from '../../../storage/state/index.js';
-import { continuedRuns, joinedStores, positionOf, type StoreState } from '../lineage.js';
-import { Omissions } from '../omissions.js';
-import type { RestoreSource } from '../restore-source.js';
-import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
-import { type BaseDescriptor, causeOfFailure, lossOf, readBase } from './bases.js';
-import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.js';
-import { manifestIn, readValue, valueNameOf } from './large-values.js';
-import { mergedRuns, type Run, readAhead, readRun } from './runs.js';
+import { type CommandOperation, isInRange, nameOf } from '../../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { assert, bufferOf, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { BlobReference, type StoreCursor, type StoreEntry } from '../../../storage/state/index.ts';
+import { continuedRuns, joinedStores, positionOf, type StoreState } from '../lineage.ts';
+import { Omissions } from '../omissions.ts';
+import type { RestoreSource } from '../restore-source.ts';
+import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.ts';
+import { type BaseDescriptor, causeOfFailure, lossOf, readBase } from './bases.ts';
+import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.ts';
+import { manifestIn, readValue, valueNameOf } from './large-values.ts';
+import { mergedRuns, type Run, readAhead, readRun } from './runs.ts';
 import {
   type ArchiveHeader,
   type ReplayRoute,
@@ -20,9 +20,9 @@ import {
   requireLink,
   segmentsOn,
   type WholeSegment,
-} from './segments.js';
-import { SortedLog } from './sorted-log.js';
-import { type ArchiveSpan, timeText } from './spans.js';
+} from './segments.ts';
+import { SortedLog } from './sorted-log.ts';
+import { type ArchiveSpan, timeText } from './spans.ts';
 
 /** `segmentsMax` reaches to the end of the span, so an earlier time needs fewer. */
 export type ReplayListener = (segments: number, segmentsMax: number) => void;

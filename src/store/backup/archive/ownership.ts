@@ -2,13 +2,13 @@
  * The store that writes a branch. Only a restore with `restore: 'if-missing'` takes a branch over:
  * a container must stop its predecessor, and cannot wait for a base of its own.
  */
-import { must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { versionFloorKey } from '../../../storage/state/index.js';
-import { type ArchiveObjects, archiveAway } from './archive-objects.js';
-import { recordBranch } from './branches.js';
-import { beginHistories } from './histories.js';
-import type { ArchiveMoment } from './moment.js';
+import { must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { versionFloorKey } from '../../../storage/state/index.ts';
+import { type ArchiveObjects, archiveAway } from './archive-objects.ts';
+import { recordBranch } from './branches.ts';
+import { beginHistories } from './histories.ts';
+import type { ArchiveMoment } from './moment.ts';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
@@ -16,9 +16,9 @@ import {
   type ReplayRoute,
   readHead,
   seemsRunning,
-} from './segments.js';
-import { type ArchivedStore, logsOf } from './store-cuts.js';
-import { advanced } from './timeline.js';
+} from './segments.ts';
+import { type ArchivedStore, logsOf } from './store-cuts.ts';
+import { advanced } from './timeline.ts';
 
 /** Most former owners that a header lists. An older owner begins a branch. */
 const fencedMax = 16;

@@ -3,17 +3,17 @@
  * from the running store's own state, so they test the log as well as its checksums.
  */
 
-import { type CommandOperation, readCommand } from '../../../protocols/transaction/index.js';
-import { eachInParallel, isThemisError } from '../../../runtime/base/index.js';
-import { isReserved } from '../../../storage/state/index.js';
-import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
-import { causeOfFailure, lossOf, readBase } from './bases.js';
-import { keysAmong, namingKey } from './lacking-values.js';
-import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.js';
-import { ArchiveMoment, type MomentChoice } from './moment.js';
-import { commandsIn, MomentHash, readAhead } from './runs.js';
-import { type BaseName, readSegment, requireLink, type StateCheck } from './segments.js';
-import { type ArchiveContents, type ArchiveSpan, readContents, spanAt, timeText } from './spans.js';
+import { type CommandOperation, readCommand } from '../../../protocols/transaction/index.ts';
+import { eachInParallel, isThemisError } from '../../../runtime/base/index.ts';
+import { isReserved } from '../../../storage/state/index.ts';
+import { type ArchiveObjects, archiveCorrupt } from './archive-objects.ts';
+import { causeOfFailure, lossOf, readBase } from './bases.ts';
+import { keysAmong, namingKey } from './lacking-values.ts';
+import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.ts';
+import { ArchiveMoment, type MomentChoice } from './moment.ts';
+import { commandsIn, MomentHash, readAhead } from './runs.ts';
+import { type BaseName, readSegment, requireLink, type StateCheck } from './segments.ts';
+import { type ArchiveContents, type ArchiveSpan, readContents, spanAt, timeText } from './spans.ts';
 
 export interface RehearsalReport {
   readonly spans: readonly ArchiveSpan[];

@@ -1,7 +1,7 @@
 /**
  * A growing buffer that is reused, since one buffer per segment would load the garbage collector.
  */
-import { limits } from '../../../runtime/config/index.js';
+import { limits } from '../../../runtime/config/index.ts';
 
 export class ReusedBytes {
   #memory = Buffer.alloc(0);

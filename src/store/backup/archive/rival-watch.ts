@@ -1,11 +1,11 @@
 /** Lets the writer of an archive notice that a restore would fail with THEMIS_ARCHIVE_AMBIGUOUS. */
-import { harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
-import { afterSilence, ambiguityOf, readBranches } from './branches.js';
-import type { ArchiveSegment } from './segments.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { ArchiveObjects } from './archive-objects.ts';
+import { afterSilence, ambiguityOf, readBranches } from './branches.ts';
+import type { ArchiveSegment } from './segments.ts';
 
 const advice =
   'To end this, stop the unwanted store and delete its folder in branches/, or give the right ' +

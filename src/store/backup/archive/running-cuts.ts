@@ -9,10 +9,10 @@
  * cut before its next write. That cut has only writes from before the stall, so it is a restore
  * point for the whole stall (`stallStartMs` in timeline.ts).
  */
-import { harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import { type ArchivedStore, type CutVersions, HeldCut } from './store-cuts.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import { type ArchivedStore, type CutVersions, HeldCut } from './store-cuts.ts';
 
 export interface RunningCutsDeps {
   readonly store: ArchivedStore;

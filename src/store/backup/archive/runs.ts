@@ -10,16 +10,16 @@ import {
   nameOf,
   readCommand,
   writeCommand,
-} from '../../../protocols/transaction/index.js';
-import { compareBytes, harmless, type KeyRange } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { compareBytes, harmless, type KeyRange } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   commandHeaderBytes,
   commandOperations,
   nextOperation,
-} from '../../../storage/state/index.js';
-import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
-import { isReference, manifestIn } from './large-values.js';
+} from '../../../storage/state/index.ts';
+import { type ArchiveObjects, archiveCorrupt } from './archive-objects.ts';
+import { isReference, manifestIn } from './large-values.ts';
 
 /** No page is empty. The value of a `blob` is a reference: see large-values.ts. */
 export type Run = AsyncIterable<readonly CommandOperation[]>;

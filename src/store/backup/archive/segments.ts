@@ -13,12 +13,12 @@
  * A *chain* is a run of segments without lost changes between them. In an archive of format 1, a
  * segment may lack all optional fields but `restored`.
  */
-import { limits } from '../../../runtime/config/index.js';
-import { floorOf } from '../../../storage/state/index.js';
-import type { RunRecords } from '../lineage.js';
-import { type ArchiveObjects, archiveCorrupt, type ObjectWrite } from './archive-objects.js';
-import type { HistoryPoint } from './history.js';
-import type { Timeline } from './timeline.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { floorOf } from '../../../storage/state/index.ts';
+import type { RunRecords } from '../lineage.ts';
+import { type ArchiveObjects, archiveCorrupt, type ObjectWrite } from './archive-objects.ts';
+import type { HistoryPoint } from './history.ts';
+import type { Timeline } from './timeline.ts';
 
 /** How a branch relates to those before it. */
 export interface Fork {

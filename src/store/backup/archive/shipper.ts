@@ -8,33 +8,33 @@ import {
   type CommandOperation,
   nameOf,
   readCommand,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 import {
   assert,
   bufferOf,
   eachInParallel,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { putsLarge, type WatchedLogs } from '../../watch/index.js';
-import { type ArchiveObjects, archiveAway } from './archive-objects.js';
-import type { BranchRecord } from './branches.js';
-import type { StoreHistories } from './histories.js';
-import { changesData, type HistoryPoint, originPoint } from './history.js';
-import type { LackingValues } from './lacking-values.js';
-import { largeAtOnce, referenceOf } from './large-values.js';
-import { ReusedBytes } from './reused-bytes.js';
-import { commandOf, commandsIn } from './runs.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { putsLarge, type WatchedLogs } from '../../watch/index.ts';
+import { type ArchiveObjects, archiveAway } from './archive-objects.ts';
+import type { BranchRecord } from './branches.ts';
+import type { StoreHistories } from './histories.ts';
+import { changesData, type HistoryPoint, originPoint } from './history.ts';
+import type { LackingValues } from './lacking-values.ts';
+import { largeAtOnce, referenceOf } from './large-values.ts';
+import { ReusedBytes } from './reused-bytes.ts';
+import { commandOf, commandsIn } from './runs.ts';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
   appendSegment,
   type ShardProgress,
   type StateCheck,
-} from './segments.js';
-import { type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.js';
-import { advanced, beginsSpan, type NextMoment, stallStartMs, type Timeline } from './timeline.js';
+} from './segments.ts';
+import { type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.ts';
+import { advanced, beginsSpan, type NextMoment, stallStartMs, type Timeline } from './timeline.ts';
 
 export interface ShipperDeps {
   readonly archive: ArchiveObjects;

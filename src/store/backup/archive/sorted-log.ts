@@ -8,18 +8,18 @@ import {
   isInRange,
   nameOf,
   readCommand,
-} from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../protocols/transaction/index.ts';
+import type { KeyRange } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   makeTemporaryFolder,
   objectFolder,
   removeFolder,
   systemFailure,
-} from '../../../runtime/io/index.js';
-import { belongsToData, lapsedCount } from '../../../storage/state/index.js';
-import { ArchiveObjects } from './archive-objects.js';
-import { commandsIn, mergedRuns, type Run, readRun, type StoredRun, writeRun } from './runs.js';
+} from '../../../runtime/io/index.ts';
+import { belongsToData, lapsedCount } from '../../../storage/state/index.ts';
+import { ArchiveObjects } from './archive-objects.ts';
+import { commandsIn, mergedRuns, type Run, readRun, type StoredRun, writeRun } from './runs.ts';
 
 /** Heap bytes of an operation, in addition to its key and value. */
 const operationOverheadBytes = 320;

@@ -1,8 +1,8 @@
 /** The times that an archive can restore. */
-import { isoTimeOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type ArchiveObjects, newBaseAdvice } from './archive-objects.js';
-import { hasExpired, listBases } from './bases.js';
+import { isoTimeOf, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type ArchiveObjects, newBaseAdvice } from './archive-objects.ts';
+import { hasExpired, listBases } from './bases.ts';
 import {
   type ArchiveSegment,
   allSegments,
@@ -11,8 +11,8 @@ import {
   type ReplayRoute,
   readSegment,
   type WholeSegment,
-} from './segments.js';
-import type { TimeSpan } from './timeline.js';
+} from './segments.ts';
+import type { TimeSpan } from './timeline.ts';
 
 /** Moments with rising times, in one chain: see Timeline. */
 export interface ArchiveSpan extends TimeSpan {

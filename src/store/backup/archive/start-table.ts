@@ -2,10 +2,10 @@
  * Decides a start by the condition of its store and of its archive. `open` and nodes follow the
  * same table. Invariant: no caller is served an empty store while its archive may have the data.
  */
-import { isThemisError } from '../../../runtime/base/index.js';
-import { type ArchiveAccess, ArchiveObjects } from './archive-objects.js';
-import { isAbandoned, requireOwner } from './ownership.js';
-import { readContents } from './spans.js';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { type ArchiveAccess, ArchiveObjects } from './archive-objects.ts';
+import { isAbandoned, requireOwner } from './ownership.ts';
+import { readContents } from './spans.ts';
 
 /**
  *   missing     a folder without a store, or a new cluster without entries

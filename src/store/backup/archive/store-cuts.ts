@@ -1,24 +1,24 @@
 /** A store as the archive reads it: cuts, the entries at a cut, and the commands of its logs. */
 
-import { groupOf } from '../../../protocols/metadata/index.js';
-import type { CommandOperation } from '../../../protocols/transaction/index.js';
-import { assert, must, ThemisError } from '../../../runtime/base/index.js';
-import { type Clock, pause } from '../../../runtime/io/index.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
+import type { CommandOperation } from '../../../protocols/transaction/index.ts';
+import { assert, must, ThemisError } from '../../../runtime/base/index.ts';
+import { type Clock, pause } from '../../../runtime/io/index.ts';
 import {
   asInternal,
   BlobReference,
   belongsToData,
   type StoreEntry,
   versionFloorKey,
-} from '../../../storage/state/index.js';
-import { type PublicStore, refuseHalfRestored, unfinishedRestore } from '../../contract/index.js';
-import { type ChangePage, ChangePageBuilder, type WatchedLogs } from '../../watch/index.js';
-import { EntryReader } from '../entry-reader.js';
-import { type Lineage, positionOf } from '../lineage.js';
-import { dataRange, readLineage } from '../restore-source.js';
-import type { LogHistory } from './history.js';
-import { LogPages } from './log-pages.js';
-import type { Run } from './runs.js';
+} from '../../../storage/state/index.ts';
+import { type PublicStore, refuseHalfRestored, unfinishedRestore } from '../../contract/index.ts';
+import { type ChangePage, ChangePageBuilder, type WatchedLogs } from '../../watch/index.ts';
+import { EntryReader } from '../entry-reader.ts';
+import { type Lineage, positionOf } from '../lineage.ts';
+import { dataRange, readLineage } from '../restore-source.ts';
+import type { LogHistory } from './history.ts';
+import { LogPages } from './log-pages.ts';
+import type { Run } from './runs.ts';
 
 export type ArchivedStore = Pick<
   PublicStore,

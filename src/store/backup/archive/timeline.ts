@@ -1,5 +1,5 @@
 /** The times of an archive's moments. They come from wall clocks, which may step either way. */
-import { limits } from '../../../runtime/config/index.js';
+import { limits } from '../../../runtime/config/index.ts';
 
 export interface TimeSpan {
   readonly fromMs: number;

@@ -8,13 +8,13 @@
  * up to a budget of bytes.
  */
 
-import { keyOf } from '../../../protocols/transaction/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
-import { type JobDeps, keysText } from './lacking-values.js';
-import { readValue, repairValue } from './large-values.js';
-import type { HeldCut } from './store-cuts.js';
+import { keyOf } from '../../../protocols/transaction/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { ArchiveObjects } from './archive-objects.ts';
+import { type JobDeps, keysText } from './lacking-values.ts';
+import { readValue, repairValue } from './large-values.ts';
+import type { HeldCut } from './store-cuts.ts';
 
 export interface ReusedValue {
   /** The key as a Latin-1 string. */

@@ -7,13 +7,13 @@
  *
  * The record has no user data, so it leaves out the cuts that show writes ahead of their logs.
  */
-import { groupOf } from '../../../protocols/metadata/index.js';
-import { KiB } from '../../../runtime/base/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import { historyKeysStart, versionFloorKey } from '../../../storage/state/index.js';
-import type { WatchedLogs } from '../../watch/index.js';
-import { spaced } from './cut-queue.js';
-import type { CutVersions } from './store-cuts.js';
+import { groupOf } from '../../../protocols/metadata/index.ts';
+import { KiB } from '../../../runtime/base/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import { historyKeysStart, versionFloorKey } from '../../../storage/state/index.ts';
+import type { WatchedLogs } from '../../watch/index.ts';
+import { spaced } from './cut-queue.ts';
+import type { CutVersions } from './store-cuts.ts';
 
 interface WaitingRecord {
   /** After a restore or a recovery the floor differs, and the versions name other writes. */

@@ -1,8 +1,8 @@
 /** The progress of the archive's writer, as the writer and the other nodes see it. */
-import { harmless } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
-import type { ArchiveProgress } from '../../contract/index.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
+import type { ArchiveProgress } from '../../contract/index.ts';
 
 /** A write waits for the running round and for its own, so less lag than this is out of reach. */
 const roundsOfLag = 3;

@@ -7,7 +7,7 @@
  * LevelDB's files.
  */
 
-import { bufferOf, type KeyRange } from '../../../runtime/base/index.js';
+import { bufferOf, type KeyRange } from '../../../runtime/base/index.ts';
 import {
   Backlog,
   type BacklogData,
@@ -23,10 +23,10 @@ import {
   type ValueOrPromise,
   VersionedReader,
   type VersionedReaderDeps,
-} from '../../../storage/state/index.js';
-import { LogReader } from '../../../storage/wal/index.js';
-import type { LogFiles, LogLocation } from '../log/log-service.js';
-import { noSpaceForState } from './state-client.js';
+} from '../../../storage/state/index.ts';
+import { LogReader } from '../../../storage/wal/index.ts';
+import type { LogFiles, LogLocation } from '../log/log-service.ts';
+import { noSpaceForState } from './state-client.ts';
 
 /** Keys to find in the part of the log that the state has not applied. */
 export interface LogQuery {

@@ -4,10 +4,10 @@
  * call is refused only if too many keys are waiting already.
  */
 
-import { assert, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { queueMicrotask } from '../../../runtime/io/index.js';
-import type { KeyOperation } from '../../../storage/state/index.js';
+import { assert, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { queueMicrotask } from '../../../runtime/io/index.ts';
+import type { KeyOperation } from '../../../storage/state/index.ts';
 
 export interface LogSearchOptions {
   /** Reads the log in a compute thread; returns one result per key, in order. */

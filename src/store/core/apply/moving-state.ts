@@ -5,14 +5,14 @@
  *
  * Invariant: one loop runs at a time. The next begins where the last has closed its LevelDB handle.
  */
-import { MiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { keepProcessAlive } from '../../../runtime/io/index.js';
-import { outcomeOf, type ThreadPart } from '../../../runtime/pool/index.js';
-import { StateControl } from '../../../storage/state/index.js';
-import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
-import { runState, type StateArgument } from './run-state.js';
-import type { StateThread, StateThreadEvent } from './state-thread-driver.js';
+import { MiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { keepProcessAlive } from '../../../runtime/io/index.ts';
+import { outcomeOf, type ThreadPart } from '../../../runtime/pool/index.ts';
+import { StateControl } from '../../../storage/state/index.ts';
+import { unitBytes, unitsBetween } from '../../../storage/wal/index.ts';
+import { runState, type StateArgument } from './run-state.ts';
+import type { StateThread, StateThreadEvent } from './state-thread-driver.ts';
 
 /** After a thread has failed to start, the event loop applies this much before the next attempt. */
 const retryBytes = 16 * MiB;

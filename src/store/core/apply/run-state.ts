@@ -1,7 +1,7 @@
 /** Runs the loop of a state over real files, in the state thread or on the event loop. */
-import { alignedBytes, nodeClock, nodeTimers, pause } from '../../../runtime/io/index.js';
-import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
-import { outcomeOf } from '../../../runtime/pool/index.js';
+import { alignedBytes, nodeClock, nodeTimers, pause } from '../../../runtime/io/index.ts';
+import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.ts';
+import { outcomeOf } from '../../../runtime/pool/index.ts';
 import {
   gatedStores,
   LiveSnapshots,
@@ -9,10 +9,10 @@ import {
   levelStores,
   StateControl,
   writePace,
-} from '../../../storage/state/index.js';
-import { stagingBytes } from '../log/log-terms.js';
-import { type StateServe, serveState } from './state-service.js';
-import type { StateThreadEvent } from './state-thread-driver.js';
+} from '../../../storage/state/index.ts';
+import { stagingBytes } from '../log/log-terms.ts';
+import { type StateServe, serveState } from './state-service.ts';
+import type { StateThreadEvent } from './state-thread-driver.ts';
 
 /** Plain data, sent to the state thread. */
 export interface StateArgument {

@@ -3,13 +3,13 @@
  * Positions refer to the ring.
  */
 
-import { assert, isThemisError, ThemisError, Waiters } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { DiskLane } from '../../../runtime/io/index.js';
-import { isTransient, keepProcessAlive, queueMicrotask } from '../../../runtime/io/index.js';
-import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
-import { isStateBroken } from '../../../storage/tables/index.js';
-import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
+import { assert, isThemisError, ThemisError, Waiters } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { DiskLane } from '../../../runtime/io/index.ts';
+import { isTransient, keepProcessAlive, queueMicrotask } from '../../../runtime/io/index.ts';
+import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.ts';
+import { isStateBroken } from '../../../storage/tables/index.ts';
+import { unitBytes, unitsBetween } from '../../../storage/wal/index.ts';
 
 export interface StateListener {
   /** Everything up to `index` is applied and readable; the ring may be freed up to `position`. */

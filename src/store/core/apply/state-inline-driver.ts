@@ -2,10 +2,10 @@
  * Drives the state in the calling thread, for read-only stores, tests and the simulator, with the
  * same loop and batches. The injected scheduler runs each turn of the loop.
  */
-import { ThemisError } from '../../../runtime/base/index.js';
-import { asThemisError } from '../../../storage/blob/index.js';
-import type { KeyValueStore, StateControl, StateLoop } from '../../../storage/state/index.js';
-import type { StateDriver } from './state-client.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { asThemisError } from '../../../storage/blob/index.ts';
+import type { KeyValueStore, StateControl, StateLoop } from '../../../storage/state/index.ts';
+import type { StateDriver } from './state-client.ts';
 
 export interface StateInlineDriverOptions {
   readonly loop: StateLoop;

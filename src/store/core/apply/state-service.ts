@@ -8,10 +8,10 @@
  *             main loop's handle is open meanwhile, unless the state is replaced (StateOpener).
  *   serve     open as a second handle; the loop applies the rest of the log, then the ring
  */
-import { harmless } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { type ArenaLayout, attachRegion } from '../../../runtime/telemetry/index.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import type { FileSystem } from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { type ArenaLayout, attachRegion } from '../../../runtime/telemetry/index.ts';
 import {
   Applier,
   applyBatchBytesOf,
@@ -23,9 +23,9 @@ import {
   type StateControl,
   StateLoop,
   type StateMeta,
-} from '../../../storage/state/index.js';
-import { LogReader, type LogTail, positionOf, RingReader } from '../../../storage/wal/index.js';
-import type { BatchLocation } from '../log/log-terms.js';
+} from '../../../storage/state/index.ts';
+import { LogReader, type LogTail, positionOf, RingReader } from '../../../storage/wal/index.ts';
+import type { BatchLocation } from '../log/log-terms.ts';
 
 export interface StateDeps {
   readonly fileSystem: FileSystem;

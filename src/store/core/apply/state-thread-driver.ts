@@ -1,16 +1,16 @@
 /** Drives the state in its own thread, or on its way there (moving-state.ts). */
-import { bufferOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { bufferOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   queueMicrotask,
   setImmediate,
   type TimerHandle,
   type Timers,
-} from '../../../runtime/io/index.js';
-import { type Outcome, outcomeValue, type ThreadPart } from '../../../runtime/pool/index.js';
-import { asThemisError } from '../../../storage/blob/index.js';
-import { BlobReference, type StateControl, type StateMeta } from '../../../storage/state/index.js';
-import type { StateDriver, StateListener } from './state-client.js';
+} from '../../../runtime/io/index.ts';
+import { type Outcome, outcomeValue, type ThreadPart } from '../../../runtime/pool/index.ts';
+import { asThemisError } from '../../../storage/blob/index.ts';
+import { BlobReference, type StateControl, type StateMeta } from '../../../storage/state/index.ts';
+import type { StateDriver, StateListener } from './state-client.ts';
 
 /** Events of the state thread: unreferenced blobs, and the end of its loop with the reason. */
 export type StateThreadEvent =

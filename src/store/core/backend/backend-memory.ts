@@ -7,10 +7,10 @@
  * for space on a full disk).
  */
 
-import { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { KiB, ThemisError } from '../../../runtime/base/index.js';
-import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
-import { EventLog } from '../../../runtime/events/index.js';
+import { BackgroundScheduler } from '../../../runtime/background/index.ts';
+import { KiB, ThemisError } from '../../../runtime/base/index.ts';
+import { limits, type MemoryPlan } from '../../../runtime/config/index.ts';
+import { EventLog } from '../../../runtime/events/index.ts';
 import {
   alignedBytes,
   DiskMeter,
@@ -18,32 +18,32 @@ import {
   isTransient,
   queueMicrotask,
   type Runtime,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import {
   type LoadedCodingKernel,
   type LoadedKernel,
   loadCodingKernel,
-} from '../../../runtime/kernel/index.js';
-import { outcomeOf, outcomeValue } from '../../../runtime/pool/index.js';
-import { attachRegion } from '../../../runtime/telemetry/index.js';
-import { inlineCompute, TaskContext } from '../../../storage/blob/index.js';
+} from '../../../runtime/kernel/index.ts';
+import { outcomeOf, outcomeValue } from '../../../runtime/pool/index.ts';
+import { attachRegion } from '../../../runtime/telemetry/index.ts';
+import { inlineCompute, TaskContext } from '../../../storage/blob/index.ts';
 import {
   type DeviceTasks,
   deviceTaskDeps,
   runDeviceTaskOn,
-} from '../../../storage/device/index.js';
-import { type KeyValueStores, withTimedReads } from '../../../storage/state/index.js';
-import type { CheckedState } from '../../../storage/tables/index.js';
-import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
-import { StateInlineDriver } from '../apply/state-inline-driver.js';
-import { type ServeDeps, type StateServe, serveState } from '../apply/state-service.js';
-import { startLog } from '../log/log-service.js';
-import { logMeter } from '../log/log-terms.js';
-import type { Backend, RenewState } from './backend.js';
-import * as blobClasses from './blob-classes.js';
-import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
-import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
-import { startState } from './start-state.js';
+} from '../../../storage/device/index.ts';
+import { type KeyValueStores, withTimedReads } from '../../../storage/state/index.ts';
+import type { CheckedState } from '../../../storage/tables/index.ts';
+import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.ts';
+import { StateInlineDriver } from '../apply/state-inline-driver.ts';
+import { type ServeDeps, type StateServe, serveState } from '../apply/state-service.ts';
+import { startLog } from '../log/log-service.ts';
+import { logMeter } from '../log/log-terms.ts';
+import type { Backend, RenewState } from './backend.ts';
+import * as blobClasses from './blob-classes.ts';
+import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.ts';
+import { EventLoopDelay, punctualLoop } from './event-loop-delay.ts';
+import { startState } from './start-state.ts';
 
 /** Stores whose files can be checked before they are opened. */
 export type RepairableStores = KeyValueStores & {

@@ -1,8 +1,8 @@
 /** The production backend: a log thread, a state thread, compute threads, real files. */
 
-import { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { limits, type MemoryPlan, planMemory } from '../../../runtime/config/index.js';
-import { EventLog } from '../../../runtime/events/index.js';
+import { BackgroundScheduler } from '../../../runtime/background/index.ts';
+import { limits, type MemoryPlan, planMemory } from '../../../runtime/config/index.ts';
+import { EventLog } from '../../../runtime/events/index.ts';
 import {
   alignedTimers,
   atEndOfTick,
@@ -20,7 +20,7 @@ import {
   readSample,
   setImmediate,
   systemRandom,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import {
   type LoadedCodingKernel,
   loadCacheCalls,
@@ -29,7 +29,7 @@ import {
   loadFileSystem,
   loadFragmentReads,
   loadKernel,
-} from '../../../runtime/kernel/index.js';
+} from '../../../runtime/kernel/index.ts';
 import {
   createThreadPool,
   type Outcome,
@@ -40,30 +40,30 @@ import {
   type ThreadPool,
   type WarmablePool,
   workerUrls,
-} from '../../../runtime/pool/index.js';
-import type { BlobReply, BlobTasks } from '../../../storage/blob/index.js';
+} from '../../../runtime/pool/index.ts';
+import type { BlobReply, BlobTasks } from '../../../storage/blob/index.ts';
 import {
   type DeviceThreads,
   SharedDeviceThreads,
   withLightOpen,
-} from '../../../storage/device/index.js';
-import { classicLevel, openLevelStore, withTimedReads } from '../../../storage/state/index.js';
-import { tableFiles } from '../../../storage/tables/index.js';
+} from '../../../storage/device/index.ts';
+import { classicLevel, openLevelStore, withTimedReads } from '../../../storage/state/index.ts';
+import { tableFiles } from '../../../storage/tables/index.ts';
 import {
   createPreparationPool,
   logDirectory,
   mayStartThread,
   preparationThreads,
-} from '../../../storage/wal/index.js';
-import type { StateServe } from '../apply/state-service.js';
-import { lockForWriting } from '../folder/shared-files.js';
-import type { Backend } from './backend.js';
-import type { ComputeTasks, TaskReport } from './compute-tasks.js';
-import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
-import { isLightFolder } from './light-folder.js';
-import { LogStarter, logThreadFor } from './log-starter.js';
-import { startState } from './start-state.js';
-import { type Opening, StateStarter, stateThread } from './state-starter.js';
+} from '../../../storage/wal/index.ts';
+import type { StateServe } from '../apply/state-service.ts';
+import { lockForWriting } from '../folder/shared-files.ts';
+import type { Backend } from './backend.ts';
+import type { ComputeTasks, TaskReport } from './compute-tasks.ts';
+import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.ts';
+import { isLightFolder } from './light-folder.ts';
+import { LogStarter, logThreadFor } from './log-starter.ts';
+import { startState } from './start-state.ts';
+import { type Opening, StateStarter, stateThread } from './state-starter.ts';
 
 export interface NodeBackendOptions {
   /** The kernel tier to force, or undefined for the best. */
@@ -179,7 +179,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     background,
     kernel: loadKernel({ force: kernel }),
     ...blobDepsOf(options, compute, withLightOpen(devices, files, isInside)),
-    blobClasses: () => import('./blob-classes.js'),
+    blobClasses: () => import('./blob-classes.ts'),
     // A short program then starts no compute thread.
     surveyDelayMs: limits.auditDelayMs,
     defer: setImmediate,

@@ -3,10 +3,10 @@
  * tests and in the simulator. open-store.ts runs the same steps on both.
  */
 
-import type { BackgroundScheduler, ReportWork } from '../../../runtime/background/index.js';
-import type { ThemisError } from '../../../runtime/base/index.js';
-import type { MemoryPlan } from '../../../runtime/config/index.js';
-import type { EventLog } from '../../../runtime/events/index.js';
+import type { BackgroundScheduler, ReportWork } from '../../../runtime/background/index.ts';
+import type { ThemisError } from '../../../runtime/base/index.ts';
+import type { MemoryPlan } from '../../../runtime/config/index.ts';
+import type { EventLog } from '../../../runtime/events/index.ts';
 import type {
   Clock,
   DiskMeter,
@@ -14,25 +14,25 @@ import type {
   HostMeter,
   Runtime,
   Timing,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import type {
   CacheCalls,
   FragmentReads,
   LoadedCodingKernel,
   LoadedKernel,
-} from '../../../runtime/kernel/index.js';
-import type { MetricsArena } from '../../../runtime/telemetry/index.js';
-import type { BlobCompute } from '../../../storage/blob/index.js';
-import type { DeviceThreads } from '../../../storage/device/index.js';
-import type { KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
-import type { Log } from '../../../storage/wal/index.js';
-import type { StateClient, StateListener } from '../apply/state-client.js';
-import type { StateServe } from '../apply/state-service.js';
-import type { LogReport, LogStart } from '../log/log-service.js';
-import type { ComputeTarget, ComputeTasks } from './compute-tasks.js';
-import type { EventLoopDelay } from './event-loop-delay.js';
+} from '../../../runtime/kernel/index.ts';
+import type { MetricsArena } from '../../../runtime/telemetry/index.ts';
+import type { BlobCompute } from '../../../storage/blob/index.ts';
+import type { DeviceThreads } from '../../../storage/device/index.ts';
+import type { KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.ts';
+import type { Log } from '../../../storage/wal/index.ts';
+import type { StateClient, StateListener } from '../apply/state-client.ts';
+import type { StateServe } from '../apply/state-service.ts';
+import type { LogReport, LogStart } from '../log/log-service.ts';
+import type { ComputeTarget, ComputeTasks } from './compute-tasks.ts';
+import type { EventLoopDelay } from './event-loop-delay.ts';
 
-export type BlobClasses = typeof import('./blob-classes.js');
+export type BlobClasses = typeof import('./blob-classes.ts');
 
 export interface Backend extends Runtime {
   readonly fileSystem: FileSystem;

@@ -4,12 +4,12 @@
  * inline (backend-memory.ts).
  */
 
-import type { FileRepair, FileRepairListener } from '../../../runtime/base/index.js';
-import { alignedBytes, nodeClock, systemFailure } from '../../../runtime/io/index.js';
-import { loadFileSystem } from '../../../runtime/kernel/index.js';
-import { type Outcome, outcomeOf } from '../../../runtime/pool/index.js';
-import { type BlobMessage, isBlobMessage, runBlobTask } from '../../../storage/blob/index.js';
-import { asidePath, type KeyValueStores, levelStores } from '../../../storage/state/index.js';
+import type { FileRepair, FileRepairListener } from '../../../runtime/base/index.ts';
+import { alignedBytes, nodeClock, systemFailure } from '../../../runtime/io/index.ts';
+import { loadFileSystem } from '../../../runtime/kernel/index.ts';
+import { type Outcome, outcomeOf } from '../../../runtime/pool/index.ts';
+import { type BlobMessage, isBlobMessage, runBlobTask } from '../../../storage/blob/index.ts';
+import { asidePath, type KeyValueStores, levelStores } from '../../../storage/state/index.ts';
 import {
   type CheckedState,
   checkState,
@@ -19,30 +19,30 @@ import {
   type StateDamage,
   type TableDeps,
   tableDeps,
-} from '../../../storage/tables/index.js';
-import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
-import { packPage } from '../../watch/index.js';
-import { findInLog, type LogQuery } from '../apply/backlog-reader.js';
-import { adoptMovedState, stateDirectory } from '../folder/state-copy.js';
+} from '../../../storage/tables/index.ts';
+import { adoptSnapshot, type Identity } from '../../../storage/wal/index.ts';
+import { packPage } from '../../watch/index.ts';
+import { findInLog, type LogQuery } from '../apply/backlog-reader.ts';
+import { adoptMovedState, stateDirectory } from '../folder/state-copy.ts';
 import {
   type EntriesQuery,
   type JournalQuery,
   readJournalChanges,
   readJournalEntries,
-} from '../log/journal-changes.js';
-import { type ChangeQuery, readChanges } from '../log/log-changes.js';
-import { stagingBytes } from '../log/log-terms.js';
+} from '../log/journal-changes.ts';
+import { type ChangeQuery, readChanges } from '../log/log-changes.ts';
+import { stagingBytes } from '../log/log-terms.ts';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
   writeCorruptionMarker,
-} from '../recovery/corruption-marker.js';
-import { replicaRepairTasks } from '../recovery/replica-repair-tasks.js';
-import { prepareState, type StatePrepare } from '../recovery/state-prepare.js';
-import { rebuildState, reopenState } from '../recovery/state-rebuild.js';
-import { asideSnapshotPaths } from '../recovery/state-sources.js';
-import { auditStep } from '../state-files/audit-step.js';
-import { erasureTasks } from '../state-files/erasure-tasks.js';
+} from '../recovery/corruption-marker.ts';
+import { replicaRepairTasks } from '../recovery/replica-repair-tasks.ts';
+import { prepareState, type StatePrepare } from '../recovery/state-prepare.ts';
+import { rebuildState, reopenState } from '../recovery/state-rebuild.ts';
+import { asideSnapshotPaths } from '../recovery/state-sources.ts';
+import { auditStep } from '../state-files/audit-step.ts';
+import { erasureTasks } from '../state-files/erasure-tasks.ts';
 import {
   checkStop,
   linkedSnapshots,
@@ -53,8 +53,8 @@ import {
   surveySnapshots,
   takeDigest,
   takeSnapshot,
-} from '../state-files/snapshot-tasks.js';
-import { copyPath, pruneIncoming, tableCopyTasks } from '../state-files/table-copy.js';
+} from '../state-files/snapshot-tasks.ts';
+import { copyPath, pruneIncoming, tableCopyTasks } from '../state-files/table-copy.ts';
 
 export interface ComputeTarget {
   /** The data folder. */

@@ -3,7 +3,7 @@
  * milliseconds.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { type Clock, nodeClock } from '../../../runtime/io/index.js';
+import { type Clock, nodeClock } from '../../../runtime/io/index.ts';
 
 /** Period of the timer; it is subtracted from each measurement. */
 const resolutionMs = 5;

@@ -1,8 +1,8 @@
 /** Decides whether a plain store opens on the event loop; see docs/internals/THREADS.md. */
-import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, unlessRefused, whyNoThreads } from '../../../runtime/io/index.js';
-import { logDirectory } from '../../../storage/wal/index.js';
-import { findState } from '../folder/state-copy.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { type FileSystem, unlessRefused, whyNoThreads } from '../../../runtime/io/index.ts';
+import { logDirectory } from '../../../storage/wal/index.ts';
+import { findState } from '../folder/state-copy.ts';
 
 /** Whether an open reads little, not counting the tables of a small state. */
 export function isLightFolder(files: FileSystem, directory: string): boolean {

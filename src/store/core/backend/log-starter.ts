@@ -3,11 +3,11 @@
  * large log has its own, and so has every node of a cluster.
  */
 import { availableParallelism } from 'node:os';
-import { MiB } from '../../../runtime/base/index.js';
-import { nodeClock, nodeFileSystem, nodeTimers } from '../../../runtime/io/index.js';
-import { loadKernel } from '../../../runtime/kernel/index.js';
-import { SharedThread, type ThreadUser, workerUrls } from '../../../runtime/pool/index.js';
-import { attachRegion } from '../../../runtime/telemetry/index.js';
+import { MiB } from '../../../runtime/base/index.ts';
+import { nodeClock, nodeFileSystem, nodeTimers } from '../../../runtime/io/index.ts';
+import { loadKernel } from '../../../runtime/kernel/index.ts';
+import { SharedThread, type ThreadUser, workerUrls } from '../../../runtime/pool/index.ts';
+import { attachRegion } from '../../../runtime/telemetry/index.ts';
 import {
   InlineCommit,
   Log,
@@ -16,12 +16,12 @@ import {
   logWords,
   type PreparationPool,
   TailLoan,
-} from '../../../storage/wal/index.js';
-import type { LogReport, LogStart } from '../log/log-service.js';
-import { logMeter } from '../log/log-terms.js';
-import type { LogThreadArgument } from '../log/log-thread-start.js';
-import type { SharedDeps } from './backend.js';
-import { logBytesOf } from './light-folder.js';
+} from '../../../storage/wal/index.ts';
+import type { LogReport, LogStart } from '../log/log-service.ts';
+import { logMeter } from '../log/log-terms.ts';
+import type { LogThreadArgument } from '../log/log-thread-start.ts';
+import type { SharedDeps } from './backend.ts';
+import { logBytesOf } from './light-folder.ts';
 
 /** With fewer cores, spinning log threads take processor time from each other. */
 const coresOfClusterMin = 4;

@@ -7,7 +7,7 @@
  *   devices   refuse writes, as a read-only disk does
  */
 
-import { EventLog } from '../../../runtime/events/index.js';
+import { EventLog } from '../../../runtime/events/index.ts';
 import {
   alignedBytes,
   type FileSystem,
@@ -20,32 +20,32 @@ import {
   shadowFolder,
   symbolicLinks,
   unchangedFiles,
-} from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { DeviceTasks, DeviceThreads } from '../../../storage/device/index.js';
-import { asidePath, levelStores } from '../../../storage/state/index.js';
+} from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { DeviceTasks, DeviceThreads } from '../../../storage/device/index.ts';
+import { asidePath, levelStores } from '../../../storage/state/index.ts';
 import {
   checkState,
   restoreLinked,
   salvageTables,
   tableDeps,
   verifyTables,
-} from '../../../storage/tables/index.js';
+} from '../../../storage/tables/index.ts';
 import {
   Log,
   type LogDriver,
   logControlWords,
   requireSegments,
-} from '../../../storage/wal/index.js';
-import { acquireReadLock } from '../folder/folder-lock.js';
-import { migrateInMemory } from '../folder/migrations.js';
-import { findState, stateDirectory } from '../folder/state-copy.js';
-import { examineLog, type LogReport } from '../log/log-service.js';
-import { stagingBytes } from '../log/log-terms.js';
-import type { Backend } from './backend.js';
-import { createMemoryBackend, type RepairableStores } from './backend-memory.js';
-import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';
-import { readOnlyError } from './read-only-error.js';
+} from '../../../storage/wal/index.ts';
+import { acquireReadLock } from '../folder/folder-lock.ts';
+import { migrateInMemory } from '../folder/migrations.ts';
+import { findState, stateDirectory } from '../folder/state-copy.ts';
+import { examineLog, type LogReport } from '../log/log-service.ts';
+import { stagingBytes } from '../log/log-terms.ts';
+import type { Backend } from './backend.ts';
+import { createMemoryBackend, type RepairableStores } from './backend-memory.ts';
+import { createNodeBackend, type NodeBackendOptions } from './backend-node.ts';
+import { readOnlyError } from './read-only-error.ts';
 
 const readingTasks: ReadonlySet<keyof DeviceTasks> = new Set([
   'probe',

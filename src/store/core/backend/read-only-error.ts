@@ -1,6 +1,6 @@
 /** The refusal of a write by a store that is only read. */
 
-import { ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
 
 export function readOnlyError(): ThemisError {
   const message =

@@ -1,14 +1,14 @@
 /** Starts the loop of a state, and starts it again on another LevelDB when its own has failed. */
-import type { DiskLane } from '../../../runtime/io/index.js';
-import type { StateControl } from '../../../storage/state/index.js';
+import type { DiskLane } from '../../../runtime/io/index.ts';
+import type { StateControl } from '../../../storage/state/index.ts';
 import {
   type RestartState,
   StateClient,
   type StateDriver,
   type StateListener,
-} from '../apply/state-client.js';
-import type { StateServe } from '../apply/state-service.js';
-import type { RenewState } from './backend.js';
+} from '../apply/state-client.ts';
+import type { StateServe } from '../apply/state-service.ts';
+import type { RenewState } from './backend.ts';
 
 /** Without `renew` the state ends when its LevelDB fails. */
 export async function startState(

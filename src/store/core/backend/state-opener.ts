@@ -5,16 +5,16 @@
  * The task that examines the state joins it, so that LevelDB recovers its files once. Only a state
  * that is replaced is examined and rebuilt without that handle.
  */
-import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { KeyValueStore } from '../../../storage/state/index.js';
-import { type CheckedState, type StateDamage, stateDamage } from '../../../storage/tables/index.js';
-import { missingText } from '../../../storage/wal/index.js';
-import { stateDirectory } from '../folder/state-copy.js';
-import type { LogReport } from '../log/log-service.js';
-import type { LoneStore, PreparedState } from '../recovery/state-prepare.js';
-import type { SnapshotSurvey } from '../state-files/snapshot-tasks.js';
-import type { Backend } from './backend.js';
-import type { ComputeTarget } from './compute-tasks.js';
+import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import type { KeyValueStore } from '../../../storage/state/index.ts';
+import { type CheckedState, type StateDamage, stateDamage } from '../../../storage/tables/index.ts';
+import { missingText } from '../../../storage/wal/index.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
+import type { LogReport } from '../log/log-service.ts';
+import type { LoneStore, PreparedState } from '../recovery/state-prepare.ts';
+import type { SnapshotSurvey } from '../state-files/snapshot-tasks.ts';
+import type { Backend } from './backend.ts';
+import type { ComputeTarget } from './compute-tasks.ts';
 
 /** The codes of the refusals that `accept-loss` overrides. */
 const lossCodes = /^THEMIS_((LOG|SNAPSHOT|SUPERBLOCK)_CORRUPT|LOG_UNKNOWN|INCARNATION_STALE)$/;

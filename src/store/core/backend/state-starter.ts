@@ -1,18 +1,18 @@
 /** Decides where the states of one backend are opened and applied: in the state thread, or here. */
-import { nodeTimers } from '../../../runtime/io/index.js';
+import { nodeTimers } from '../../../runtime/io/index.ts';
 import {
   outcomeValue,
   SharedThread,
   type ThreadPart,
   type ThreadUser,
   workerUrls,
-} from '../../../runtime/pool/index.js';
-import type { StateArgument } from '../apply/run-state.js';
-import type { StateDriver, StateListener } from '../apply/state-client.js';
-import type { StateServe } from '../apply/state-service.js';
-import { type StateThread, StateThreadDriver } from '../apply/state-thread-driver.js';
-import type { StateMemory } from './backend.js';
-import type { ComputeMessage, TaskReport } from './compute-tasks.js';
+} from '../../../runtime/pool/index.ts';
+import type { StateArgument } from '../apply/run-state.ts';
+import type { StateDriver, StateListener } from '../apply/state-client.ts';
+import type { StateServe } from '../apply/state-service.ts';
+import { type StateThread, StateThreadDriver } from '../apply/state-thread-driver.ts';
+import type { StateMemory } from './backend.ts';
+import type { ComputeMessage, TaskReport } from './compute-tasks.ts';
 
 export const stateThread = new SharedThread({ name: 'state', url: workerUrls.state }, nodeTimers());
 
@@ -60,7 +60,7 @@ export class StateStarter {
     const memory = { ring, control: stateControl.buffer, liveSnapshots: liveSnapshots.buffer };
     const argument: StateArgument = { serve, kernel: this.#kernel, ...memory };
     if (isLight && isFirst && serve.lastIndex <= serve.meta.appliedIndex) {
-      const { MovingState } = await import('../apply/moving-state.js');
+      const { MovingState } = await import('../apply/moving-state.ts');
       const moving = new MovingState((...move) => this.#move(...move));
       const driver = new StateThreadDriver(moving, stateControl, nodeTimers(), listener);
       await moving.open(argument);
@@ -98,6 +98,6 @@ function isLightTask({ task, argument }: ComputeMessage): boolean {
 }
 
 async function runHere(message: ComputeMessage): Promise<TaskReport> {
-  const { runTaskOnDisk } = await import('./compute-tasks.js');
+  const { runTaskOnDisk } = await import('./compute-tasks.ts');
   return outcomeValue(await runTaskOnDisk(message), message.task);
 }

@@ -10,9 +10,9 @@ import {
   type Outcome,
   outcomeOf,
   outcomeValue,
-} from '../../../runtime/pool/index.js';
-import { runState, type StateArgument } from '../apply/run-state.js';
-import { type ComputeMessage, runTaskOnDisk } from './compute-tasks.js';
+} from '../../../runtime/pool/index.ts';
+import { runState, type StateArgument } from '../apply/run-state.ts';
+import { type ComputeMessage, runTaskOnDisk } from './compute-tasks.ts';
 
 /**
  * The entry of the thread; it then waits for requests. Part 0 carries compute tasks, and every

@@ -3,8 +3,8 @@
  * Its checksums and coding are in TypeScript, so it loads no addon.
  */
 
-import { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { limits, planMemory, type ValidatedOptions } from '../../../runtime/config/index.js';
+import { BackgroundScheduler } from '../../../runtime/background/index.ts';
+import { limits, planMemory, type ValidatedOptions } from '../../../runtime/config/index.ts';
 import {
   eagerDefer,
   keepProcessAlive,
@@ -13,11 +13,11 @@ import {
   systemRandom,
   type Timing,
   volatileFileSystem,
-} from '../../../runtime/io/index.js';
-import { loadCodingKernel, loadKernel } from '../../../runtime/kernel/index.js';
-import { volatileStores } from '../../../storage/state/index.js';
-import type { Backend } from './backend.js';
-import { createMemoryBackend, type RepairableStores } from './backend-memory.js';
+} from '../../../runtime/io/index.ts';
+import { loadCodingKernel, loadKernel } from '../../../runtime/kernel/index.ts';
+import { volatileStores } from '../../../storage/state/index.ts';
+import type { Backend } from './backend.ts';
+import { createMemoryBackend, type RepairableStores } from './backend-memory.ts';
 
 /** Returns a function that makes the backend of each open, over the same files. */
 export function volatileBackends(callTiming: Timing): (options: ValidatedOptions) => Backend {

@@ -1,13 +1,13 @@
 /**
  * Lists the blobs that keys of the applied state refer to, including old versions still readable.
  */
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   type BlobEntry,
   blobEntries,
   highestBlob,
   type KeyValueStore,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 
 export class BlobCatalog {
   readonly #store: KeyValueStore;

@@ -8,15 +8,15 @@
  * reports them, and no call fails.
  */
 
-import type { ReplicatedLog } from '../../../protocols/consensus/index.js';
-import { closingError, harmless, ThemisError } from '../../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
+import type { ReplicatedLog } from '../../../protocols/consensus/index.ts';
+import { closingError, harmless, ThemisError } from '../../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../../runtime/config/index.ts';
 import {
   type FolderMark,
   hasMark,
   markFolder,
   type TimerHandle,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import {
   asThemisError,
   type BlobDraft,
@@ -34,27 +34,27 @@ import {
   type ShardHealthReport,
   type SizedExtent,
   stripeCount,
-} from '../../../storage/blob/index.js';
+} from '../../../storage/blob/index.ts';
 import {
   type DeviceSet,
   type DeviceView,
   tableName,
   takeOverCommand,
-} from '../../../storage/device/index.js';
-import type { BlobEntry, BlobReference } from '../../../storage/state/index.js';
+} from '../../../storage/device/index.ts';
+import type { BlobEntry, BlobReference } from '../../../storage/state/index.ts';
 import type {
   BlobSource,
   DeviceStatus,
   ErasureWaits,
   Obstacle,
   ValueStat,
-} from '../../contract/index.js';
-import type { Backend, BlobClasses, OpenState } from '../backend/backend.js';
-import { eraseDevices } from '../erasure/device-erasure.js';
-import { openReader } from '../erasure/state-erasure.js';
-import type { StoreBlobs } from '../shard/store.js';
-import { BlobCatalog } from './blob-catalog.js';
-import { rulesOf, storeRedundancy } from './store-redundancy.js';
+} from '../../contract/index.ts';
+import type { Backend, BlobClasses, OpenState } from '../backend/backend.ts';
+import { eraseDevices } from '../erasure/device-erasure.ts';
+import { openReader } from '../erasure/state-erasure.ts';
+import type { StoreBlobs } from '../shard/store.ts';
+import { BlobCatalog } from './blob-catalog.ts';
+import { rulesOf, storeRedundancy } from './store-redundancy.ts';
 
 export interface BlobLayerDeps {
   readonly backend: Backend;

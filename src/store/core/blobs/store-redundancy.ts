@@ -2,17 +2,17 @@
  * The redundancy of large values comes from the options, or else from the previous open. The table
  * of devices stores it as JSON.
  */
-import { copyRepair, must } from '../../../runtime/base/index.js';
+import { copyRepair, must } from '../../../runtime/base/index.ts';
 import {
   type RedundancyOption,
   redundancyInWords,
   redundancyOf,
   type ValidatedOptions,
-} from '../../../runtime/config/index.js';
-import { RedundancyRules } from '../../../storage/blob/index.js';
-import { readTable, tableName } from '../../../storage/device/index.js';
-import type { StoreStatus } from '../../contract/index.js';
-import type { Backend } from '../backend/backend.js';
+} from '../../../runtime/config/index.ts';
+import { RedundancyRules } from '../../../storage/blob/index.ts';
+import { readTable, tableName } from '../../../storage/device/index.ts';
+import type { StoreStatus } from '../../contract/index.ts';
+import type { Backend } from '../backend/backend.ts';
 
 /** In the text form that `redundancyOf` parses. */
 export type StoreRedundancy = Pick<StoreStatus, 'redundancy' | 'redundancyByPrefix'>;

@@ -7,9 +7,9 @@
  * the age of the oldest write would not do: all writes age while writers wait, so writers would
  * wait until none is left.
  */
-import { assert, KiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
+import { assert, KiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock } from '../../../runtime/io/index.ts';
 
 /** Bytes are counted in steps of at least this, so that a small write allocates nothing. */
 const stepBytesMin = 64 * KiB;

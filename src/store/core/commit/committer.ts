@@ -31,7 +31,7 @@
  * - Every failure (leadership lost, log blocked or failed) settles every unsettled write.
  */
 
-import type { ReplicatedLog, WriteNumber } from '../../../protocols/consensus/index.js';
+import type { ReplicatedLog, WriteNumber } from '../../../protocols/consensus/index.ts';
 import {
   KeyLocks,
   nameOf,
@@ -39,7 +39,7 @@ import {
   RecentWrites,
   type WriteCheck,
   writeCommandOperation,
-} from '../../../protocols/transaction/index.js';
+} from '../../../protocols/transaction/index.ts';
 import {
   assert,
   closingError,
@@ -47,9 +47,9 @@ import {
   messageOf,
   ThemisError,
   Waiters,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Timers } from '../../../runtime/io/index.ts';
 import {
   commandHeaderBytes,
   indexLapsed,
@@ -65,7 +65,7 @@ import {
   staysWithShard,
   writeCommandHeader,
   writeOperation,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import {
   checkedBytes,
   checkKey,
@@ -75,9 +75,9 @@ import {
   tooLarge,
   type WriteOperation,
   type WriteSize,
-} from '../../writes/index.js';
-import { noSpaceForState } from '../apply/state-client.js';
-import type { ApplyLag } from './apply-lag.js';
+} from '../../writes/index.ts';
+import { noSpaceForState } from '../apply/state-client.ts';
+import type { ApplyLag } from './apply-lag.ts';
 import {
   HeldWrites,
   type NewWrite,
@@ -89,7 +89,7 @@ import {
   sessionHeldUp,
   type WaitingWrite,
   WriterQueue,
-} from './write-queues.js';
+} from './write-queues.ts';
 
 interface CommitWaiter {
   readonly index: number;

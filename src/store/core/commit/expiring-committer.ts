@@ -1,17 +1,17 @@
 /** Builds the committer of one log together with its expiry sweeper. */
 
-import { nameOf } from '../../../protocols/transaction/index.js';
-import { KiB, ThemisError } from '../../../runtime/base/index.js';
+import { nameOf } from '../../../protocols/transaction/index.ts';
+import { KiB, ThemisError } from '../../../runtime/base/index.ts';
 import {
   type Expiry,
   earliestExpiries,
   lapsedHeader,
   newestHaveExpiries,
-} from '../../../storage/state/index.js';
-import type { StateClient } from '../apply/state-client.js';
-import type { Backend, OpenState } from '../backend/backend.js';
-import { Committer, type CommitterOptions } from './committer.js';
-import { ExpirySweeper } from './expiry-sweeper.js';
+} from '../../../storage/state/index.ts';
+import type { StateClient } from '../apply/state-client.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
+import { Committer, type CommitterOptions } from './committer.ts';
+import { ExpirySweeper } from './expiry-sweeper.ts';
 
 export interface ExpiringCommitterDeps
   extends Omit<CommitterOptions, 'expiring' | 'holdsExpiring' | 'timers' | 'isStalled'> {

@@ -14,16 +14,16 @@
  * a TTL and the close each run a bounded *share*. It grows with the values that the program writes.
  */
 
-import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type Clock,
   type TimerHandle,
   type Timers,
   type Timing,
   within,
-} from '../../../runtime/io/index.js';
-import type { Expiry } from '../../../storage/state/index.js';
+} from '../../../runtime/io/index.ts';
+import type { Expiry } from '../../../storage/state/index.ts';
 
 export interface ExpirySweeperDeps extends Timing {
   readonly background: BackgroundScheduler;

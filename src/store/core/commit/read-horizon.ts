@@ -14,10 +14,10 @@
  * The *horizon* is the newest version that has taken effect. A read above the committed version
  * waits for at most one round of the log, and only if it reads a write of that round.
  */
-import type { ReplicatedLog } from '../../../protocols/consensus/index.js';
-import { assert, harmless, isThemisError } from '../../../runtime/base/index.js';
-import type { HasExpired, PendingIndex, VersionedReader } from '../../../storage/state/index.js';
-import type { Committer } from './committer.js';
+import type { ReplicatedLog } from '../../../protocols/consensus/index.ts';
+import { assert, harmless, isThemisError } from '../../../runtime/base/index.ts';
+import type { HasExpired, PendingIndex, VersionedReader } from '../../../storage/state/index.ts';
+import type { Committer } from './committer.ts';
 
 export interface ReadHorizonDeps {
   readonly log: Pick<ReplicatedLog, 'proposedIndex' | 'committedIndex'>;

@@ -1,11 +1,11 @@
 /** The places where the committer keeps unsettled writes; committer.ts describes their order. */
 
-import type { WriteNumber } from '../../../protocols/consensus/index.js';
-import { type Claim, type KeyLocks, nameOf } from '../../../protocols/transaction/index.js';
-import { assert, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { WriteOperation, WriteSize } from '../../writes/index.js';
+import type { WriteNumber } from '../../../protocols/consensus/index.ts';
+import { type Claim, type KeyLocks, nameOf } from '../../../protocols/transaction/index.ts';
+import { assert, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import type { WriteOperation, WriteSize } from '../../writes/index.ts';
 
 export type Resolve = () => void;
 export type Reject = (error: unknown) => void;

@@ -3,12 +3,12 @@
  * out of the index, so each volume with such garbage is then compacted into a new one.
  */
 
-import { limits } from '../../../runtime/config/index.js';
-import { keepAlivePause } from '../../../runtime/io/index.js';
-import type { DeviceSet } from '../../../storage/device/index.js';
-import type { Identity } from '../../../storage/wal/index.js';
-import type { ErasureWaits, Obstacle } from '../../contract/index.js';
-import type { Backend } from '../backend/backend.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { keepAlivePause } from '../../../runtime/io/index.ts';
+import type { DeviceSet } from '../../../storage/device/index.ts';
+import type { Identity } from '../../../storage/wal/index.ts';
+import type { ErasureWaits, Obstacle } from '../../contract/index.ts';
+import type { Backend } from '../backend/backend.ts';
 
 export interface DeviceErasureDeps {
   readonly backend: Backend;

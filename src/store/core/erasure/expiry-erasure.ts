@@ -1,8 +1,8 @@
 /** Deletes the expired values of one state, and removes deleted keys from its expiry list. */
 
-import { earliestExpiries } from '../../../storage/state/index.js';
-import type { ErasureWaits, Obstacle } from '../../contract/index.js';
-import type { Backend, OpenState } from '../backend/backend.js';
+import { earliestExpiries } from '../../../storage/state/index.ts';
+import type { ErasureWaits, Obstacle } from '../../contract/index.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
 
 export interface ExpiryErasureDeps {
   readonly backend: Pick<Backend, 'expiryClock'>;

@@ -1,8 +1,8 @@
 /** Removes the files of a log up to a segment: segments, their history, and recycled spares. */
 
-import type { Log } from '../../../storage/wal/index.js';
-import type { ErasureWaits, Obstacle } from '../../contract/index.js';
-import type { Backend } from '../backend/backend.js';
+import type { Log } from '../../../storage/wal/index.ts';
+import type { ErasureWaits, Obstacle } from '../../contract/index.ts';
+import type { Backend } from '../backend/backend.ts';
 
 export interface LogErasureDeps {
   readonly backend: Pick<Backend, 'compute'>;

@@ -13,13 +13,13 @@
  * the state or are copies of older ones.
  */
 
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { quotedKey } from '../../../storage/blob/index.js';
-import type { DeadValue } from '../../../storage/tables/index.js';
-import type { ErasureWaits, Obstacle } from '../../contract/index.js';
-import type { Backend, OpenState } from '../backend/backend.js';
-import type { Checkpoint } from '../upkeep/checkpoint.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { quotedKey } from '../../../storage/blob/index.ts';
+import type { DeadValue } from '../../../storage/tables/index.ts';
+import type { ErasureWaits, Obstacle } from '../../contract/index.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
+import type { Checkpoint } from '../upkeep/checkpoint.ts';
 
 export interface StateErasureDeps {
   readonly backend: Backend;

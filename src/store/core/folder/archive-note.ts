@@ -7,7 +7,7 @@
  * time of that folder. So the note binds a renamed folder, and does not bind a copy.
  * `isAssumed`: the node has only seen that another node ships, to a location of another name.
  */
-import { invalid } from '../../../runtime/base/index.js';
+import { invalid } from '../../../runtime/base/index.ts';
 import {
   canonicalPath,
   type FolderMark,
@@ -18,7 +18,7 @@ import {
   nodeFileSystem,
   readSmallFile,
   unlessRefused,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 
 export const archiveNoteName = 'archive.json';
 

@@ -1,7 +1,7 @@
 /** The one table of which callers ("doors") accept which kinds of folder, and their refusals. */
-import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import { type FileSystem, nodeFileSystem, parentOf } from '../../../runtime/io/index.js';
+import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import type { ValidatedOptions } from '../../../runtime/config/index.ts';
+import { type FileSystem, nodeFileSystem, parentOf } from '../../../runtime/io/index.ts';
 import {
   type FolderKind,
   identityName,
@@ -10,7 +10,7 @@ import {
   nodeFileName,
   workFolderOf,
   workName,
-} from './folder-kind.js';
+} from './folder-kind.ts';
 
 /**
  * The callers that open a folder. Each accepts its own kinds of folder.

@@ -16,10 +16,10 @@
  *   cluster       of a store with replicas, beside `node-<n>/` for each of its nodes
  *   .themis-new/  of a restore into this folder, which brings `identity` or `cluster` last
  */
-import { codeOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { eventFileName } from '../../../runtime/events/index.js';
-import { type FileSystem, isIgnoredName } from '../../../runtime/io/index.js';
+import { codeOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { eventFileName } from '../../../runtime/events/index.ts';
+import { type FileSystem, isIgnoredName } from '../../../runtime/io/index.ts';
 
 export const identityName = 'identity';
 export const nodeFileName = 'node';

@@ -23,7 +23,7 @@ import {
   messageOf,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
+} from '../../../runtime/base/index.ts';
 import {
   claimFolder,
   hasOtherName,
@@ -33,10 +33,10 @@ import {
   type ReleaseClaim,
   unlessRefused,
   unlessRejected,
-} from '../../../runtime/io/index.js';
-import { loadFileLock } from '../../../runtime/kernel/index.js';
-import { classicLevel } from '../../../storage/state/index.js';
-import { levelFault } from '../../../storage/tables/index.js';
+} from '../../../runtime/io/index.ts';
+import { loadFileLock } from '../../../runtime/kernel/index.ts';
+import { classicLevel } from '../../../storage/state/index.ts';
+import { levelFault } from '../../../storage/tables/index.ts';
 
 export interface FolderLock {
   release(): Promise<void>;

@@ -17,8 +17,8 @@
  * crash leaves none or a whole one; a damaged copy is repaired from the other.
  */
 
-import { bufferOf, isZero, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { bufferOf, isZero, readU64, viewOf, writeU64 } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   deadLink,
   type FileHandle,
@@ -30,19 +30,19 @@ import {
   readDamaged,
   withFile,
   writeWhole,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import {
   type BlockFormat,
   checkSeal,
   type Kernel,
   type LoadedKernel,
   sealBlock,
-} from '../../../runtime/kernel/index.js';
-import { isSound, writeTwin } from '../../../storage/device/index.js';
-import { type Identity, identityBytes, releaseReserve } from '../../../storage/wal/index.js';
-import { checkFolderAt, type FolderFlags, invalidFolder, unusable } from './folder-doors.js';
-import { identityName, subfolders } from './folder-kind.js';
-import { migrateFolder } from './migrations.js';
+} from '../../../runtime/kernel/index.ts';
+import { isSound, writeTwin } from '../../../storage/device/index.ts';
+import { type Identity, identityBytes, releaseReserve } from '../../../storage/wal/index.ts';
+import { checkFolderAt, type FolderFlags, invalidFolder, unusable } from './folder-doors.ts';
+import { identityName, subfolders } from './folder-kind.ts';
+import { migrateFolder } from './migrations.ts';
 
 const format: BlockFormat = { magic: 'THEMISID', version: 2 };
 const firstFormat: BlockFormat = { ...format, version: 1 };

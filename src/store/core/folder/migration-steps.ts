@@ -3,13 +3,13 @@
  * with the code that writes today's files. A step skips a file that is damaged or cannot be read:
  * the open then treats that file like any other damaged one.
  */
-import { foundingTopology, type NodeStart } from '../../../protocols/metadata/index.js';
-import { readU64, viewOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, readSmallFile, unlessRefused } from '../../../runtime/io/index.js';
-import { checkSeal, portableKernel, sealBlock } from '../../../runtime/kernel/index.js';
-import { stateDamage } from '../../../storage/tables/index.js';
-import { clusterName, identityName, isNodeName, memberName, nodeFileName } from './folder-kind.js';
+import { foundingTopology, type NodeStart } from '../../../protocols/metadata/index.ts';
+import { readU64, viewOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type FileSystem, readSmallFile, unlessRefused } from '../../../runtime/io/index.ts';
+import { checkSeal, portableKernel, sealBlock } from '../../../runtime/kernel/index.ts';
+import { stateDamage } from '../../../storage/tables/index.ts';
+import { clusterName, identityName, isNodeName, memberName, nodeFileName } from './folder-kind.ts';
 
 /** The new contents of a file; null deletes it. */
 export interface FileReplacement {

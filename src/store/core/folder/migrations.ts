@@ -9,15 +9,15 @@
  * reads all that these rows write. A row that writes anything else must wait for the ratchet of the
  * cluster (feature-level.ts), or a node could not go back.
  */
-import { Undo } from '../../../runtime/base/index.js';
+import { Undo } from '../../../runtime/base/index.ts';
 import {
   type FileSystem,
   parentOf,
   replaceSmallFile,
   unlessRefused,
-} from '../../../runtime/io/index.js';
-import { releaseReserve } from '../../../storage/wal/index.js';
-import { memberName } from './folder-kind.js';
+} from '../../../runtime/io/index.ts';
+import { releaseReserve } from '../../../storage/wal/index.ts';
+import { memberName } from './folder-kind.ts';
 import {
   type FileReplacement,
   markersAsJson,
@@ -25,7 +25,7 @@ import {
   nodesIn,
   raiseCluster,
   raiseIdentity,
-} from './migration-steps.js';
+} from './migration-steps.ts';
 
 interface FolderMigration {
   /** `replicas`: the top folder of such a store. `data`: the folder of a plain store or a node. */

@@ -8,7 +8,7 @@
  * Tables and their parity never change, so they stay shared; volume-files.ts handles volumes. LOCK
  * stays shared too, which keeps the other folder closed while the files are copied.
  */
-import { eventFileName } from '../../../runtime/events/index.js';
+import { eventFileName } from '../../../runtime/events/index.ts';
 import {
   type FileSystem,
   type FolderMark,
@@ -23,15 +23,15 @@ import {
   replaceByCopy,
   systemFailure,
   unlessRefused,
-} from '../../../runtime/io/index.js';
-import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
+} from '../../../runtime/io/index.ts';
+import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.ts';
 import {
   namesAnother,
   notOwner,
   type OwnerFiles,
   readOwner,
   writeOwner,
-} from '../../../storage/device/index.js';
+} from '../../../storage/device/index.ts';
 import {
   auditFileName,
   completesStore,
@@ -40,8 +40,8 @@ import {
   isNameOfData,
   isNodeName,
   stateCopyingName,
-} from './folder-kind.js';
-import { acquireFolderLock, type FolderLock } from './folder-lock.js';
+} from './folder-kind.ts';
+import { acquireFolderLock, type FolderLock } from './folder-lock.ts';
 
 /** Paths relative to the data folder. */
 interface SharedEntries {

@@ -2,10 +2,10 @@
  * Folders of a state that moved while it was open: `state.1`, `state.2`, ... (state-renewal.ts).
  * The next open gives the newest one the usual name.
  */
-import { codeOf } from '../../../runtime/base/index.js';
-import { copyFolder, type FileSystem } from '../../../runtime/io/index.js';
-import { type FolderFiles, removeUnusedTables } from '../../../storage/tables/index.js';
-import { stateCopyingName } from './folder-kind.js';
+import { codeOf } from '../../../runtime/base/index.ts';
+import { copyFolder, type FileSystem } from '../../../runtime/io/index.ts';
+import { type FolderFiles, removeUnusedTables } from '../../../storage/tables/index.ts';
+import { stateCopyingName } from './folder-kind.ts';
 
 const movedName = /^state\.(\d+)$/;
 

@@ -1,12 +1,12 @@
 /** The takeover of everything that a closed store or node shares with its copies. */
-import { Undo } from '../../../runtime/base/index.js';
-import { systemFailure } from '../../../runtime/io/index.js';
-import { type TakeOverReport, takeOverDevices } from '../../../storage/device/index.js';
-import { identityIn } from './folder.js';
-import { decisionAt, invalidFolder } from './folder-doors.js';
-import { inspectFolder } from './folder-kind.js';
-import { acquireFolderLock } from './folder-lock.js';
-import { linkOwnersOf, nodeFoldersIn, ownerFiles, takeOverLinks } from './shared-files.js';
+import { Undo } from '../../../runtime/base/index.ts';
+import { systemFailure } from '../../../runtime/io/index.ts';
+import { type TakeOverReport, takeOverDevices } from '../../../storage/device/index.ts';
+import { identityIn } from './folder.ts';
+import { decisionAt, invalidFolder } from './folder-doors.ts';
+import { inspectFolder } from './folder-kind.ts';
+import { acquireFolderLock } from './folder-lock.ts';
+import { linkOwnersOf, nodeFoldersIn, ownerFiles, takeOverLinks } from './shared-files.ts';
 
 /**
  * `paths`: devices that the folder does not remember. Throws LEVEL_LOCKED while this folder or the

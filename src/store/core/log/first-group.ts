@@ -4,7 +4,7 @@ import type {
   MemberName,
   Membership,
   RecoveredGroup,
-} from '../../../protocols/consensus/index.js';
+} from '../../../protocols/consensus/index.ts';
 
 /** The members of a group that begins with these voters. */
 export function firstMembership(voters: readonly MemberName[]): Membership {

@@ -13,18 +13,18 @@ import {
   type JournalRecord,
   joined,
   readRecord,
-} from '../../../protocols/consensus/index.js';
-import { must } from '../../../runtime/base/index.js';
-import type { LogRecord } from '../../../storage/wal/index.js';
-import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.js';
+} from '../../../protocols/consensus/index.ts';
+import { must } from '../../../runtime/base/index.ts';
+import type { LogRecord } from '../../../storage/wal/index.ts';
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.ts';
 import {
   type ChangeQuery,
   firstIndexIn,
   readerAt,
   readHistory,
   scannedBytesMax,
-} from './log-changes.js';
-import type { LogFiles } from './log-service.js';
+} from './log-changes.ts';
+import type { LogFiles } from './log-service.ts';
 
 /** Plain data, sent between threads. */
 export interface JournalQuery extends Omit<ChangeQuery, 'upTo'> {

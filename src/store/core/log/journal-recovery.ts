@@ -11,10 +11,10 @@ import {
   type LostSequences,
   type RecoveredGroup,
   readRecord,
-} from '../../../protocols/consensus/index.js';
-import { isThemisError, KiB, MiB, type ThemisError } from '../../../runtime/base/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { Damage, LogRecord } from '../../../storage/wal/index.js';
+} from '../../../protocols/consensus/index.ts';
+import { isThemisError, KiB, MiB, type ThemisError } from '../../../runtime/base/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import type { Damage, LogRecord } from '../../../storage/wal/index.ts';
 
 /** The state of a group before its journal is read; plain data. */
 export interface KnownGroup {

@@ -3,16 +3,16 @@
  * opens the files for each call, so an idle watch holds no file and pins no segment.
  */
 
-import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
-import { unlessRefused } from '../../../runtime/io/index.js';
+import { isThemisError, type KeyRange } from '../../../runtime/base/index.ts';
+import { unlessRefused } from '../../../runtime/io/index.ts';
 import {
   historySequence,
   LogReader,
   type LogRecord,
   segmentSequence,
-} from '../../../storage/wal/index.js';
-import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.js';
-import type { LogFiles, LogLocation } from './log-service.js';
+} from '../../../storage/wal/index.ts';
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.ts';
+import type { LogFiles, LogLocation } from './log-service.ts';
 
 /** Plain data, sent between threads. */
 export interface ChangeQuery {

@@ -3,18 +3,18 @@
  * production (workers/log.ts), and inline over the memory file system in tests.
  */
 
-import { ceilingFor } from '../../../protocols/consensus/index.js';
+import { ceilingFor } from '../../../protocols/consensus/index.ts';
 import {
   type FileRepair,
   type FileRepairListener,
   isThemisError,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Clock, coded, type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { outcomeOf } from '../../../runtime/pool/index.js';
-import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Clock, coded, type FileSystem, unlessRefused } from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
+import { outcomeOf } from '../../../runtime/pool/index.ts';
+import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.ts';
 import {
   type Identity,
   LogLoop,
@@ -34,9 +34,9 @@ import {
   superblockVersions,
   type TailLoan,
   writeSuperblock,
-} from '../../../storage/wal/index.js';
-import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
-import { type BatchLocation, commandStream, isNeeded } from './log-terms.js';
+} from '../../../storage/wal/index.ts';
+import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.ts';
+import { type BatchLocation, commandStream, isNeeded } from './log-terms.ts';
 
 /** Plain data, sent to the log thread. */
 export interface LogStart {

@@ -1,7 +1,7 @@
 /** Definitions that the main loop shares with the log thread, without the code of recovery. */
-import { limits } from '../../../runtime/config/index.js';
-import type { MetricsRegion } from '../../../runtime/telemetry/index.js';
-import { type Damage, type LogMeter, segmentSequence } from '../../../storage/wal/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { MetricsRegion } from '../../../runtime/telemetry/index.ts';
+import { type Damage, type LogMeter, segmentSequence } from '../../../storage/wal/index.ts';
 
 /** The stream of the engine's own commands. */
 export const commandStream = 0;

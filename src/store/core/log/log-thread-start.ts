@@ -3,14 +3,14 @@
  * log fails or is stopped, its files are closed and its requests are refused; the others continue.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
 import {
   alignedBytes,
   type FileSystem,
   nodeClock,
   withDescriptors,
-} from '../../../runtime/io/index.js';
-import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
+} from '../../../runtime/io/index.ts';
+import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.ts';
 import {
   createThreadPort,
   type Outcome,
@@ -19,11 +19,11 @@ import {
   failure as packed,
   type ThreadPort,
   type ThreadRequest,
-} from '../../../runtime/pool/index.js';
-import { type ArenaLayout, attachRegion } from '../../../runtime/telemetry/index.js';
-import { LogThread, type LogWriter, serveLogs, TailLoan } from '../../../storage/wal/index.js';
-import { type LogReport, type LogStart, startLog } from './log-service.js';
-import { logMeter, stagingBytes } from './log-terms.js';
+} from '../../../runtime/pool/index.ts';
+import { type ArenaLayout, attachRegion } from '../../../runtime/telemetry/index.ts';
+import { LogThread, type LogWriter, serveLogs, TailLoan } from '../../../storage/wal/index.ts';
+import { type LogReport, type LogStart, startLog } from './log-service.ts';
+import { logMeter, stagingBytes } from './log-terms.ts';
 
 /** A new segment is opened, and its folder synced, before the last one is closed. */
 const descriptorsKept = 2;

@@ -8,10 +8,10 @@
  *
  * The superblock has the mark. It is durable before a watch shows its first position.
  */
-import { harmless, ThemisError } from '../../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import type { Log } from '../../../storage/wal/index.js';
-import type { HistoryKeeper } from '../../watch/index.js';
+import { harmless, ThemisError } from '../../../runtime/base/index.ts';
+import type { ValidatedOptions } from '../../../runtime/config/index.ts';
+import type { Log } from '../../../storage/wal/index.ts';
+import type { HistoryKeeper } from '../../watch/index.ts';
 
 type HistoryLog = Pick<Log, 'retainHistory' | 'raiseInSuperblock'>;
 type HistoryOptions = Pick<ValidatedOptions, 'snapshotLogBytes' | 'readOnly'>;

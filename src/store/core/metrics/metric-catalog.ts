@@ -6,20 +6,20 @@
  * in region `log`, themis_state_* in region `state`.
  */
 
-import { defineSagaMetrics } from '../../../protocols/saga/index.js';
-import { defineTransactionMetrics } from '../../../protocols/transaction/index.js';
-import { codeOf, type ErrorCode, errorCodes, isErrorCode } from '../../../runtime/base/index.js';
+import { defineSagaMetrics } from '../../../protocols/saga/index.ts';
+import { defineTransactionMetrics } from '../../../protocols/transaction/index.ts';
+import { codeOf, type ErrorCode, errorCodes, isErrorCode } from '../../../runtime/base/index.ts';
 import {
   type Counter,
   type Gauge,
   logLinearBounds,
   type MetricsArena,
-} from '../../../runtime/telemetry/index.js';
-import { defineRepairMetrics, shardId } from '../../../storage/blob/index.js';
-import type { ReadCacheMeter } from '../../../storage/state/index.js';
-import type { Health } from '../../contract/index.js';
-import { verdictCodes } from '../../health/index.js';
-import { type LeaseKind, pinKinds, type SnapshotPins } from '../../scans/index.js';
+} from '../../../runtime/telemetry/index.ts';
+import { defineRepairMetrics, shardId } from '../../../storage/blob/index.ts';
+import type { ReadCacheMeter } from '../../../storage/state/index.ts';
+import type { Health } from '../../contract/index.ts';
+import { verdictCodes } from '../../health/index.ts';
+import { type LeaseKind, pinKinds, type SnapshotPins } from '../../scans/index.ts';
 
 /** The values of the label `operation`. */
 export const operationKinds = [

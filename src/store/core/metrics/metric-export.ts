@@ -3,9 +3,9 @@
  * application. The first text loads prom-client, which would add a third to the load time.
  */
 import type { Metric } from 'prom-client';
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { MetricsRegistry } from '../../../runtime/config/index.js';
-import { setImmediate } from '../../../runtime/io/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { MetricsRegistry } from '../../../runtime/config/index.ts';
+import { setImmediate } from '../../../runtime/io/index.ts';
 import type {
   Collected,
   MetricFamily,
@@ -13,7 +13,7 @@ import type {
   MetricsArena,
   SampleValue,
   Scrape,
-} from '../../../runtime/telemetry/index.js';
+} from '../../../runtime/telemetry/index.ts';
 
 /** Lines that are written in one tick: about half a millisecond. */
 const linesAtOnce = 150;

@@ -1,6 +1,6 @@
 /** The HTTP pages of an embedded store. Loaded on demand, with node:http. */
-import { type HttpServer, serveHttpPages } from '../../../runtime/io/index.js';
-import { type SloOptions, type SloReport, sloPage } from '../../../runtime/slo/index.js';
+import { type HttpServer, serveHttpPages } from '../../../runtime/io/index.ts';
+import { type SloOptions, type SloReport, sloPage } from '../../../runtime/slo/index.ts';
 
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 

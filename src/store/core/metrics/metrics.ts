@@ -3,14 +3,14 @@
  * anyway (room in the ring, lag), the objectives, and the process.
  */
 
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import { type ProcessUse, packageVersion } from '../../../runtime/io/index.js';
+import type { ValidatedOptions } from '../../../runtime/config/index.ts';
+import { type ProcessUse, packageVersion } from '../../../runtime/io/index.ts';
 import {
   monitorFamilies,
   type SloMonitor,
   type SloOptions,
   sloOf,
-} from '../../../runtime/slo/index.js';
+} from '../../../runtime/slo/index.ts';
 import {
   type Collected,
   familyOf,
@@ -18,11 +18,11 @@ import {
   type MetricFamily,
   type MetricsArena,
   type Scrape,
-} from '../../../runtime/telemetry/index.js';
-import type { ArchiveBinding } from '../../contract/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { DelaySample, EventLoopDelay } from '../backend/event-loop-delay.js';
-import { nextTick, scrapeOf, scrapeText } from './metric-export.js';
+} from '../../../runtime/telemetry/index.ts';
+import type { ArchiveBinding } from '../../contract/index.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { DelaySample, EventLoopDelay } from '../backend/event-loop-delay.ts';
+import { nextTick, scrapeOf, scrapeText } from './metric-export.ts';
 
 export interface MetricsOptions {
   readonly arena: MetricsArena;
@@ -92,7 +92,7 @@ export class Metrics {
     if (port === undefined) return;
     const slo = (options: SloOptions) => sloOf(this.monitor, options);
     const pages = { metricsText: () => this.metricsText(), slo };
-    const { startMetricsServer } = await import('./metrics-server.js');
+    const { startMetricsServer } = await import('./metrics-server.ts');
     const server = await startMetricsServer({ port, host, ...pages, notReadyBecause });
     this.#closeServer = () => server.close();
   }

@@ -12,19 +12,19 @@
  *
  * The reads see proposed values. The log keeps its order, so the write commits only if they do.
  */
-import type { TransactionOperation } from '../../../protocols/transaction/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { far } from '../../../storage/state/index.js';
+import type { TransactionOperation } from '../../../protocols/transaction/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { far } from '../../../storage/state/index.ts';
 import {
   type CommandOutcome,
   decideSteps,
   type OrderedWrites,
   type StoreCommand,
-} from '../../writes/index.js';
-import type { Committer } from '../commit/committer.js';
-import { CommandReads } from '../shard/command-reads.js';
-import type { StoreShard } from '../shard/store-shard.js';
+} from '../../writes/index.ts';
+import type { Committer } from '../commit/committer.ts';
+import { CommandReads } from '../shard/command-reads.ts';
+import type { StoreShard } from '../shard/store-shard.ts';
 
 export interface ImmediateWriterDeps {
   readonly shard: () => StoreShard;

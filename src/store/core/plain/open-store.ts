@@ -9,8 +9,8 @@
  *   6  serve      the state thread applies the backlog while reads begin
  */
 
-import { type ReplicatedLog, SingleVoter } from '../../../protocols/consensus/index.js';
-import { RateLimit } from '../../../runtime/background/index.js';
+import { type ReplicatedLog, SingleVoter } from '../../../protocols/consensus/index.ts';
+import { RateLimit } from '../../../runtime/background/index.ts';
 import {
   bufferOf,
   copyRepair,
@@ -19,17 +19,17 @@ import {
   must,
   ThemisError,
   Undo,
-} from '../../../runtime/base/index.js';
+} from '../../../runtime/base/index.ts';
 import {
   checkReplicasObjective,
   limits,
   type ValidatedOptions,
-} from '../../../runtime/config/index.js';
-import { countRepairs } from '../../../runtime/events/index.js';
-import { alignedBytes, systemFailure, type Timing } from '../../../runtime/io/index.js';
-import { CallMeter, historyName } from '../../../runtime/slo/index.js';
-import { MetricsArena } from '../../../runtime/telemetry/index.js';
-import { tableName } from '../../../storage/device/index.js';
+} from '../../../runtime/config/index.ts';
+import { countRepairs } from '../../../runtime/events/index.ts';
+import { alignedBytes, systemFailure, type Timing } from '../../../runtime/io/index.ts';
+import { CallMeter, historyName } from '../../../runtime/slo/index.ts';
+import { MetricsArena } from '../../../runtime/telemetry/index.ts';
+import { tableName } from '../../../storage/device/index.ts';
 import {
   BlobReference,
   guardedStore,
@@ -39,49 +39,49 @@ import {
   rangeDamaged,
   StateControl,
   SwitchedStore,
-} from '../../../storage/state/index.js';
-import { isShortOfSpace, setSnapshotAside, withWholeReserve } from '../../../storage/wal/index.js';
-import { type RecoveryReport, type StoreUse, skipLostVersions } from '../../contract/index.js';
-import { unpackPage } from '../../watch/index.js';
-import { findInLog, type LogBacklog } from '../apply/backlog-reader.js';
-import { LogSearch } from '../apply/log-search.js';
-import type { StateServe } from '../apply/state-service.js';
+} from '../../../storage/state/index.ts';
+import { isShortOfSpace, setSnapshotAside, withWholeReserve } from '../../../storage/wal/index.ts';
+import { type RecoveryReport, type StoreUse, skipLostVersions } from '../../contract/index.ts';
+import { unpackPage } from '../../watch/index.ts';
+import { findInLog, type LogBacklog } from '../apply/backlog-reader.ts';
+import { LogSearch } from '../apply/log-search.ts';
+import type { StateServe } from '../apply/state-service.ts';
 import type {
   Backend,
   OpenState,
   RenewState,
   SharedDeps,
   StartedLogClient,
-} from '../backend/backend.js';
-import { createNodeBackend } from '../backend/backend-node.js';
-import type { ComputeTarget } from '../backend/compute-tasks.js';
-import { readOnlyError } from '../backend/read-only-error.js';
-import { StateOpener } from '../backend/state-opener.js';
-import { BlobLayer } from '../blobs/blob-layer.js';
-import { openFolder, prepareFolder } from '../folder/folder.js';
-import { identityName } from '../folder/folder-kind.js';
-import { stateDirectory } from '../folder/state-copy.js';
-import type { LogLocation, LogStart } from '../log/log-service.js';
-import { commandStream, stagingBytes } from '../log/log-terms.js';
-import { WatchHistory } from '../log/watch-history.js';
-import { defineMetrics, type EngineMetrics } from '../metrics/metric-catalog.js';
-import { judgeLog, type LogVerdict } from '../recovery/damage-verdict.js';
-import { readLossNote, removeLossNote } from '../recovery/loss-note.js';
-import { logRepair, stateRepairs } from '../recovery/start-repairs.js';
-import type { LoneStore, PreparedState } from '../recovery/state-prepare.js';
-import { stateListenerOf } from '../shard/store.js';
-import type { ReadChanges } from '../shard/store-changes.js';
-import type { SnapshotSurvey } from '../state-files/snapshot-tasks.js';
-import { Checkpoint } from '../upkeep/checkpoint.js';
-import { DiskWatch } from '../upkeep/disk-watch.js';
-import { FileConditions } from '../upkeep/file-conditions.js';
-import { IdleCleanup } from '../upkeep/idle-cleanup.js';
-import { StateAudit } from '../upkeep/state-audit.js';
-import { StateFlush } from '../upkeep/state-flush.js';
-import { StateRenewal } from '../upkeep/state-renewal.js';
-import { StateRepair } from '../upkeep/state-repair.js';
-import { openPlainCache } from './plain-cache.js';
-import { PlainStore } from './plain-store.js';
+} from '../backend/backend.ts';
+import { createNodeBackend } from '../backend/backend-node.ts';
+import type { ComputeTarget } from '../backend/compute-tasks.ts';
+import { readOnlyError } from '../backend/read-only-error.ts';
+import { StateOpener } from '../backend/state-opener.ts';
+import { BlobLayer } from '../blobs/blob-layer.ts';
+import { openFolder, prepareFolder } from '../folder/folder.ts';
+import { identityName } from '../folder/folder-kind.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
+import type { LogLocation, LogStart } from '../log/log-service.ts';
+import { commandStream, stagingBytes } from '../log/log-terms.ts';
+import { WatchHistory } from '../log/watch-history.ts';
+import { defineMetrics, type EngineMetrics } from '../metrics/metric-catalog.ts';
+import { judgeLog, type LogVerdict } from '../recovery/damage-verdict.ts';
+import { readLossNote, removeLossNote } from '../recovery/loss-note.ts';
+import { logRepair, stateRepairs } from '../recovery/start-repairs.ts';
+import type { LoneStore, PreparedState } from '../recovery/state-prepare.ts';
+import { stateListenerOf } from '../shard/store.ts';
+import type { ReadChanges } from '../shard/store-changes.ts';
+import type { SnapshotSurvey } from '../state-files/snapshot-tasks.ts';
+import { Checkpoint } from '../upkeep/checkpoint.ts';
+import { DiskWatch } from '../upkeep/disk-watch.ts';
+import { FileConditions } from '../upkeep/file-conditions.ts';
+import { IdleCleanup } from '../upkeep/idle-cleanup.ts';
+import { StateAudit } from '../upkeep/state-audit.ts';
+import { StateFlush } from '../upkeep/state-flush.ts';
+import { StateRenewal } from '../upkeep/state-renewal.ts';
+import { StateRepair } from '../upkeep/state-repair.ts';
+import { openPlainCache } from './plain-cache.ts';
+import { PlainStore } from './plain-store.ts';
 
 /** Dependencies of every step. */
 interface StoreOpening {
@@ -133,14 +133,14 @@ export const openStore = async (
   const { cacheBytes, compression } = options;
   const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, compression, ...use };
   if (!readOnly) return openStoreOn(createNodeBackend(given), options, use);
-  const { createReadOnlyBackend } = await import('../backend/read-only-backend.js');
+  const { createReadOnlyBackend } = await import('../backend/read-only-backend.ts');
   const backend = createReadOnlyBackend(location, given);
   return openStoreOn(backend, { ...options, createIfMissing: false });
 };
 
 /** Loaded on demand: with these backends the code of all threads runs in this one. */
 export async function loadVolatileBackends(callTiming: Timing) {
-  return (await import('../backend/volatile-backend.js')).volatileBackends(callTiming);
+  return (await import('../backend/volatile-backend.ts')).volatileBackends(callTiming);
 }
 
 /** Upper bound of a command's bytes beyond its key and value. */

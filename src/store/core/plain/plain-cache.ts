@@ -2,15 +2,15 @@
  * The read cache of a plain store. Stores without `cacheBytes` share one budget for the process.
  * Threads cannot resize each other's caches, so each thread with such stores takes an equal part.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { CacheCalls } from '../../../runtime/kernel/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { CacheCalls } from '../../../runtime/kernel/index.ts';
 import {
   CacheBudget,
   ReadCache,
   type ReadCacheMeter,
   usingMemory,
-} from '../../../storage/state/index.js';
-import type { Backend } from '../backend/backend.js';
+} from '../../../storage/state/index.ts';
+import type { Backend } from '../backend/backend.ts';
 
 export interface PlainCache {
   readonly cache: ReadCache;

@@ -8,10 +8,10 @@ import {
   trackedRead,
   unchangedCheck,
   withDeadlines,
-} from '../../../protocols/transaction/index.js';
-import { type CallMeter, kinds } from '../../../runtime/slo/index.js';
-import type { ServedLeaders } from '../../contract/index.js';
-import type { StoreShard } from '../shard/store-shard.js';
+} from '../../../protocols/transaction/index.ts';
+import { type CallMeter, kinds } from '../../../runtime/slo/index.ts';
+import type { ServedLeaders } from '../../contract/index.ts';
+import type { StoreShard } from '../shard/store-shard.ts';
 
 export interface PlainLeaderDeps extends Pick<ServedLeaders, 'takeTurn' | 'queues'> {
   readonly shard: StoreShard;

@@ -3,28 +3,28 @@
  * of callers, transactions, leases, watches, status, health and metrics.
  */
 
-import { LeaseArbiter } from '../../../protocols/leases/index.js';
+import { LeaseArbiter } from '../../../protocols/leases/index.ts';
 import {
   localAttempts,
   ResultGroups,
   TransactionRunner,
   unfinishedOver,
-} from '../../../protocols/transaction/index.js';
-import type { BackgroundScheduler } from '../../../runtime/background/index.js';
-import { codeOf, type KeyRange, type ThemisEvent } from '../../../runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../../runtime/config/index.js';
-import { type EventQuery, selectEvents } from '../../../runtime/events/index.js';
-import { diskTroubleText, whyNoThreads, within } from '../../../runtime/io/index.js';
+} from '../../../protocols/transaction/index.ts';
+import type { BackgroundScheduler } from '../../../runtime/background/index.ts';
+import { codeOf, type KeyRange, type ThemisEvent } from '../../../runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../../runtime/config/index.ts';
+import { type EventQuery, selectEvents } from '../../../runtime/events/index.ts';
+import { diskTroubleText, whyNoThreads, within } from '../../../runtime/io/index.ts';
 import {
   type CallMeter,
   type Measurements,
   type MonitoredStore,
   SloMonitor,
   type SloQuestion,
-} from '../../../runtime/slo/index.js';
-import type { MetricsArena, Scrape } from '../../../runtime/telemetry/index.js';
-import { runsKey, versionFloorKey } from '../../../storage/state/index.js';
-import { type Log, spaceLevels } from '../../../storage/wal/index.js';
+} from '../../../runtime/slo/index.ts';
+import type { MetricsArena, Scrape } from '../../../runtime/telemetry/index.ts';
+import { runsKey, versionFloorKey } from '../../../storage/state/index.ts';
+import { type Log, spaceLevels } from '../../../storage/wal/index.ts';
 import {
   ArchiveBinding,
   type DirectTables,
@@ -37,10 +37,10 @@ import {
   type ServedLeaders,
   type StoreFiles,
   type StoreStatus,
-} from '../../contract/index.js';
-import { caveatsOf, durabilityOf, inMemoryOnly, judge, WriteStall } from '../../health/index.js';
-import { createPins, type SnapshotPins } from '../../scans/index.js';
-import { logsOfOne, Watches } from '../../watch/index.js';
+} from '../../contract/index.ts';
+import { caveatsOf, durabilityOf, inMemoryOnly, judge, WriteStall } from '../../health/index.ts';
+import { createPins, type SnapshotPins } from '../../scans/index.ts';
+import { logsOfOne, Watches } from '../../watch/index.ts';
 import {
   CommandRunner,
   type Commands,
@@ -51,24 +51,24 @@ import {
   type WriteHooks,
   type WriteOperation,
   writesOf,
-} from '../../writes/index.js';
-import type { BlobLayer } from '../blobs/blob-layer.js';
-import { type StoreRedundancy, storeRedundancy } from '../blobs/store-redundancy.js';
-import { formerDevices } from '../erasure/device-erasure.js';
-import { eraseExpired } from '../erasure/expiry-erasure.js';
-import { eraseLog } from '../erasure/log-erasure.js';
-import { eraseState, lostKeys, repairedState } from '../erasure/state-erasure.js';
-import type { WatchHistory } from '../log/watch-history.js';
-import type { EngineMetrics } from '../metrics/metric-catalog.js';
-import { Metrics } from '../metrics/metrics.js';
-import { recordedClear } from '../shard/clear-entries.js';
-import { decideAtShard } from '../shard/shard-commands.js';
-import { Store, type StoreDeps } from '../shard/store.js';
-import type { StateAudit } from '../upkeep/state-audit.js';
-import type { StateRenewal } from '../upkeep/state-renewal.js';
-import { replacePlainLog, StoreRest } from '../upkeep/store-rest.js';
-import { ImmediateWriter } from './immediate-writer.js';
-import { plainLeader } from './plain-leader.js';
+} from '../../writes/index.ts';
+import type { BlobLayer } from '../blobs/blob-layer.ts';
+import { type StoreRedundancy, storeRedundancy } from '../blobs/store-redundancy.ts';
+import { formerDevices } from '../erasure/device-erasure.ts';
+import { eraseExpired } from '../erasure/expiry-erasure.ts';
+import { eraseLog } from '../erasure/log-erasure.ts';
+import { eraseState, lostKeys, repairedState } from '../erasure/state-erasure.ts';
+import type { WatchHistory } from '../log/watch-history.ts';
+import type { EngineMetrics } from '../metrics/metric-catalog.ts';
+import { Metrics } from '../metrics/metrics.ts';
+import { recordedClear } from '../shard/clear-entries.ts';
+import { decideAtShard } from '../shard/shard-commands.ts';
+import { Store, type StoreDeps } from '../shard/store.ts';
+import type { StateAudit } from '../upkeep/state-audit.ts';
+import type { StateRenewal } from '../upkeep/state-renewal.ts';
+import { replacePlainLog, StoreRest } from '../upkeep/store-rest.ts';
+import { ImmediateWriter } from './immediate-writer.ts';
+import { plainLeader } from './plain-leader.ts';
 
 export interface PlainStoreDeps extends StoreDeps {
   readonly options: ValidatedOptions;

@@ -15,8 +15,8 @@
  *
  * A marker that a crash has torn or emptied still asks for a rebuild.
  */
-import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../../runtime/io/index.js';
-import { type StateDamage, stateDamage } from '../../../storage/tables/index.js';
+import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../../runtime/io/index.ts';
+import { type StateDamage, stateDamage } from '../../../storage/tables/index.ts';
 
 const whyLengthMax = 2_000;
 /** The rebuild and the audit find any further tables again. */

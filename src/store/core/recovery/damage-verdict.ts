@@ -8,11 +8,11 @@
  *   in a batch with later records        not those records    refused: the batch is not read again
  *   log ends before the applied index    more than the log    refused, or accepted with the option
  */
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import { type Damage, missingText } from '../../../storage/wal/index.js';
-import type { LogReport } from '../log/log-service.js';
-import { commandStream, isNeeded } from '../log/log-terms.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { ValidatedOptions } from '../../../runtime/config/index.ts';
+import { type Damage, missingText } from '../../../storage/wal/index.ts';
+import type { LogReport } from '../log/log-service.ts';
+import { commandStream, isNeeded } from '../log/log-terms.ts';
 
 /** Number of the first batch of a new log. */
 const firstBatchNumber = 1;

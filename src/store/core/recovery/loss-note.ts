@@ -4,7 +4,7 @@
  * Invariant: it is durable before the state is replaced or the log is cut, and is removed only by
  * an open that has skipped the lost versions and reports the loss. So a crash cannot hide a loss.
  */
-import { type FileSystem, readSmallFile, writeSmallFile } from '../../../runtime/io/index.js';
+import { type FileSystem, readSmallFile, writeSmallFile } from '../../../runtime/io/index.ts';
 
 const notePath = (directory: string): string => `${directory}/accepted-loss`;
 

@@ -1,6 +1,6 @@
 /** The compute tasks with which replicas repair each other's states. */
-import { limits } from '../../../runtime/config/index.js';
-import { writeSmallFile } from '../../../runtime/io/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { writeSmallFile } from '../../../runtime/io/index.ts';
 import {
   asidePath,
   DoubtedState,
@@ -10,16 +10,16 @@ import {
   readRangePage,
   type StoredRange,
   summarizeRange,
-} from '../../../storage/state/index.js';
-import { stateDirectory } from '../folder/state-copy.js';
+} from '../../../storage/state/index.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
 import {
   findSnapshots,
   readingState,
   type SnapshotOwner,
   type StateReadDeps,
-} from '../state-files/snapshot-tasks.js';
-import { hasSoundSnapshot, salvageReplica, startReplicaOver } from './replica-salvage.js';
-import { asideSnapshots } from './state-sources.js';
+} from '../state-files/snapshot-tasks.ts';
+import { hasSoundSnapshot, salvageReplica, startReplicaOver } from './replica-salvage.ts';
+import { asideSnapshots } from './state-sources.ts';
 
 export const replicaRepairTasks = {
   'salvage-replica': salvageReplica,

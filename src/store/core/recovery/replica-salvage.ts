@@ -5,8 +5,8 @@
  *
  * Invariant: the result is built beside the state, and has its doubts before it takes that name.
  */
-import { isThemisError, probe } from '../../../runtime/base/index.js';
-import { bodyReader } from '../../../runtime/codec/index.js';
+import { isThemisError, probe } from '../../../runtime/base/index.ts';
+import { bodyReader } from '../../../runtime/codec/index.ts';
 import {
   asidePath,
   buildState,
@@ -20,24 +20,24 @@ import {
   rangesOfAllData,
   valueKinds,
   writeStateMeta,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import {
   isDeviceError,
   type LinkedSnapshot,
   linkedPaths,
   readLinked,
   repairTable,
-} from '../../../storage/tables/index.js';
-import { listSnapshots, setSnapshotAside } from '../../../storage/wal/index.js';
-import { stateDirectory } from '../folder/state-copy.js';
+} from '../../../storage/tables/index.ts';
+import { listSnapshots, setSnapshotAside } from '../../../storage/wal/index.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
 import {
   linkedSnapshots,
   readingState,
   type SnapshotOwner,
   type StateReadDeps,
-} from '../state-files/snapshot-tasks.js';
-import { readCorruptionMarker, removeCorruptionMarker } from './corruption-marker.js';
-import { asideSnapshots } from './state-sources.js';
+} from '../state-files/snapshot-tasks.ts';
+import { readCorruptionMarker, removeCorruptionMarker } from './corruption-marker.ts';
+import { asideSnapshots } from './state-sources.ts';
 
 /** Plain data, sent between threads. */
 export interface ReplicaSources extends SnapshotOwner {

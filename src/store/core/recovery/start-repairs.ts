@@ -1,8 +1,8 @@
 /** The repairs of a start that follow from its reports, for a plain store and for a node. */
-import type { FileRepair } from '../../../runtime/base/index.js';
-import type { Damage } from '../../../storage/wal/index.js';
-import { stateDirectory } from '../folder/state-copy.js';
-import type { PreparedState } from './state-prepare.js';
+import type { FileRepair } from '../../../runtime/base/index.ts';
+import type { Damage } from '../../../storage/wal/index.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
+import type { PreparedState } from './state-prepare.ts';
 
 /** `hasWrites`: the log proves that the state once existed. */
 export function stateRepairs(

@@ -12,7 +12,7 @@ import {
   must,
   probe,
   ThemisError,
-} from '../../../runtime/base/index.js';
+} from '../../../runtime/base/index.ts';
 import {
   asidePath,
   buildState,
@@ -31,7 +31,7 @@ import {
   type StateMeta,
   type UnusableState,
   writeStateMeta,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import {
   allSound,
   type DamagedKeyRange,
@@ -43,13 +43,13 @@ import {
   type StateDamage,
   type StorePart,
   stateDamage,
-} from '../../../storage/tables/index.js';
-import { type Identity, openSnapshot, setSnapshotAside } from '../../../storage/wal/index.js';
-import type { StateDeps } from '../apply/state-service.js';
-import type { LogStart } from '../log/log-service.js';
-import { linkedSnapshots, type StoredSnapshot } from '../state-files/snapshot-tasks.js';
-import { removeCorruptionMarker } from './corruption-marker.js';
-import { addToLossNote } from './loss-note.js';
+} from '../../../storage/tables/index.ts';
+import { type Identity, openSnapshot, setSnapshotAside } from '../../../storage/wal/index.ts';
+import type { StateDeps } from '../apply/state-service.ts';
+import type { LogStart } from '../log/log-service.ts';
+import { linkedSnapshots, type StoredSnapshot } from '../state-files/snapshot-tasks.ts';
+import { removeCorruptionMarker } from './corruption-marker.ts';
+import { addToLossNote } from './loss-note.ts';
 import {
   asideSnapshotPaths,
   asideSnapshots,
@@ -58,7 +58,7 @@ import {
   lostWrites,
   type SourceEnd,
   type SourceSnapshot,
-} from './state-sources.js';
+} from './state-sources.ts';
 
 /** Plain data, sent between threads. */
 export interface StatePrepare {

@@ -3,30 +3,30 @@
  * state is damaged, and otherwise with the state's own tables. It then applies the log up to the
  * failed state's last record, and keeps the replaced values that open snapshots read.
  */
-import { ThemisError } from '../../../runtime/base/index.js';
-import { alignedBytes, unchangedFiles } from '../../../runtime/io/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { alignedBytes, unchangedFiles } from '../../../runtime/io/index.ts';
 import {
   Applier,
   historyRange,
   LiveSnapshots,
   LogReplay,
   readMeta,
-} from '../../../storage/state/index.js';
-import type { StateDamage } from '../../../storage/tables/index.js';
+} from '../../../storage/state/index.ts';
+import type { StateDamage } from '../../../storage/tables/index.ts';
 import {
   type Identity,
   LogReader,
   logDirectory,
   segmentSequences,
-} from '../../../storage/wal/index.js';
-import type { StateDeps } from '../apply/state-service.js';
-import { copyingPath, copyState, type StateCopy } from '../folder/state-copy.js';
-import { firstIndexIn } from '../log/log-changes.js';
-import type { LogLocation } from '../log/log-service.js';
-import { commandStream, stagingBytes } from '../log/log-terms.js';
-import { checkStop, findSnapshots, type StoredSnapshot } from '../state-files/snapshot-tasks.js';
-import { removeCorruptionMarker } from './corruption-marker.js';
-import { prepareState } from './state-prepare.js';
+} from '../../../storage/wal/index.ts';
+import type { StateDeps } from '../apply/state-service.ts';
+import { copyingPath, copyState, type StateCopy } from '../folder/state-copy.ts';
+import { firstIndexIn } from '../log/log-changes.ts';
+import type { LogLocation } from '../log/log-service.ts';
+import { commandStream, stagingBytes } from '../log/log-terms.ts';
+import { checkStop, findSnapshots, type StoredSnapshot } from '../state-files/snapshot-tasks.ts';
+import { removeCorruptionMarker } from './corruption-marker.ts';
+import { prepareState } from './state-prepare.ts';
 
 /** Plain data, sent between threads. */
 export interface StateReplay {

@@ -1,15 +1,15 @@
 /** The sources from which a state may be rebuilt, and whether the log continues each of them. */
-import { codeOf, isThemisError, type ThemisError } from '../../../runtime/base/index.js';
-import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.js';
-import { type FileCondition, isDeviceError, readLinked } from '../../../storage/tables/index.js';
-import { missingText, openSnapshot } from '../../../storage/wal/index.js';
-import { examineLog, type LogStart } from '../log/log-service.js';
-import { commandStream, isNeeded, stagingBytes } from '../log/log-terms.js';
+import { codeOf, isThemisError, type ThemisError } from '../../../runtime/base/index.ts';
+import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.ts';
+import { type FileCondition, isDeviceError, readLinked } from '../../../storage/tables/index.ts';
+import { missingText, openSnapshot } from '../../../storage/wal/index.ts';
+import { examineLog, type LogStart } from '../log/log-service.ts';
+import { commandStream, isNeeded, stagingBytes } from '../log/log-terms.ts';
 import type {
   SnapshotFolderDeps,
   SnapshotOwner,
   StoredSnapshot,
-} from '../state-files/snapshot-tasks.js';
+} from '../state-files/snapshot-tasks.ts';
 
 /** The last record that a source contains. */
 export interface SourceEnd {

@@ -5,7 +5,7 @@
  * After such a write, it also reads the version of each key.
  */
 
-import { type KeySpan, nameOf, type Reader, spanOf } from '../../../protocols/transaction/index.js';
+import { type KeySpan, nameOf, type Reader, spanOf } from '../../../protocols/transaction/index.ts';
 import {
   bufferOf,
   isThemisError,
@@ -14,20 +14,20 @@ import {
   messageOf,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   type EntryForm,
   isReserved,
   nextIn,
   type StoreCursor,
   type VersionedReader,
-} from '../../../storage/state/index.js';
-import { inFittingBatches } from '../../writes/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { Committer } from '../commit/committer.js';
-import type { EngineMetrics } from '../metrics/metric-catalog.js';
-import type { StoreShard } from './store-shard.js';
+} from '../../../storage/state/index.ts';
+import { inFittingBatches } from '../../writes/index.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { Committer } from '../commit/committer.ts';
+import type { EngineMetrics } from '../metrics/metric-catalog.ts';
+import type { StoreShard } from './store-shard.ts';
 
 export interface ClearedStore {
   readonly committer: Committer;

@@ -1,8 +1,8 @@
 /** The reads of a command at the log of its keys: the proposed values, all within one tick. */
-import { nameOf, type Reader } from '../../../protocols/transaction/index.js';
-import { far, type HasExpired } from '../../../storage/state/index.js';
-import { absentKey, type StepReader, type StoredKey } from '../../writes/index.js';
-import type { StoreShard } from './store-shard.js';
+import { nameOf, type Reader } from '../../../protocols/transaction/index.ts';
+import { far, type HasExpired } from '../../../storage/state/index.ts';
+import { absentKey, type StepReader, type StoredKey } from '../../writes/index.ts';
+import type { StoreShard } from './store-shard.ts';
 
 type ReadKind = 'value' | 'version';
 

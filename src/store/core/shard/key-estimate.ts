@@ -3,7 +3,7 @@
  * such as documents and the keys of their index. So the range is halved repeatedly, and each part
  * is extrapolated from a sample of its own.
  */
-import type { KeyValueStore } from '../../../storage/state/index.js';
+import type { KeyValueStore } from '../../../storage/state/index.ts';
 
 type SampledStore = Pick<KeyValueStore, 'countKeys' | 'approximateBytes' | 'iterate'>;
 

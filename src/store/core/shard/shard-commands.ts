@@ -16,10 +16,10 @@ import {
   unchangedCheck,
   type WriteCheck,
   writeConflict,
-} from '../../../protocols/transaction/index.js';
-import { harmless, isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { queueMicrotask, type Timers, within } from '../../../runtime/io/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { harmless, isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { queueMicrotask, type Timers, within } from '../../../runtime/io/index.ts';
 import {
   type CommandDecision,
   type CommandOutcome,
@@ -28,9 +28,9 @@ import {
   readsKey,
   type Step,
   type WrittenCommand,
-} from '../../writes/index.js';
-import { CommandReads, FetchedKeys } from './command-reads.js';
-import type { StoreShard } from './store-shard.js';
+} from '../../writes/index.ts';
+import { CommandReads, FetchedKeys } from './command-reads.ts';
+import type { StoreShard } from './store-shard.ts';
 
 export interface CommandHost {
   /** Throws if this process may no longer decide the command. */

@@ -1,18 +1,18 @@
 /** Disk usage of one log and its state. */
-import { compareBytes } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { decodeManifest, storedBytes } from '../../../storage/blob/index.js';
+import { compareBytes } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { decodeManifest, storedBytes } from '../../../storage/blob/index.ts';
 import {
   blobEntries,
   historyBound,
   reservedKeysStart,
   toStoredKey,
   versionsKey,
-} from '../../../storage/state/index.js';
-import type { KeyTotals, StoreContents, StoreSpace } from '../../contract/index.js';
-import type { Backend, OpenState } from '../backend/backend.js';
-import type { Checkpoint } from '../upkeep/checkpoint.js';
-import { estimateKeys } from './key-estimate.js';
+} from '../../../storage/state/index.ts';
+import type { KeyTotals, StoreContents, StoreSpace } from '../../contract/index.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
+import type { Checkpoint } from '../upkeep/checkpoint.ts';
+import { estimateKeys } from './key-estimate.ts';
 
 export interface ShardSpaceDeps {
   readonly backend: Backend;

@@ -3,12 +3,12 @@
  * an index of their spans, and wakes only those that it concerns.
  */
 
-import type { ReplicatedLog } from '../../../protocols/consensus/index.js';
-import { nameOf } from '../../../protocols/transaction/index.js';
-import { assert, closingError, type KeyRange, MiB, unpooled } from '../../../runtime/base/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { VersionedReader } from '../../../storage/state/index.js';
-import { RingReader } from '../../../storage/wal/index.js';
+import type { ReplicatedLog } from '../../../protocols/consensus/index.ts';
+import { nameOf } from '../../../protocols/transaction/index.ts';
+import { assert, closingError, type KeyRange, MiB, unpooled } from '../../../runtime/base/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
+import type { VersionedReader } from '../../../storage/state/index.ts';
+import { RingReader } from '../../../storage/wal/index.ts';
 import {
   type ChangeFeed,
   type ChangeFollower,
@@ -20,9 +20,9 @@ import {
   isOfTerritory,
   type SpanEdit,
   SpanIndex,
-} from '../../watch/index.js';
-import type { StateClient } from '../apply/state-client.js';
-import { TailPages } from './tail-pages.js';
+} from '../../watch/index.ts';
+import type { StateClient } from '../apply/state-client.ts';
+import { TailPages } from './tail-pages.ts';
 
 /** Reads the commands from a position up to a committed version. */
 export type ReadChanges = (

@@ -1,6 +1,6 @@
 /** The store of one log, as transactions read and write it. */
 
-import type { ReplicatedLog } from '../../../protocols/consensus/index.js';
+import type { ReplicatedLog } from '../../../protocols/consensus/index.ts';
 import {
   type HeldExpiries,
   type KeyLocks,
@@ -14,8 +14,8 @@ import {
   type TransactionOperation,
   type TransactionShard,
   type WriteCheck,
-} from '../../../protocols/transaction/index.js';
-import { assert, isBytes, isThemisError, type KeyRange } from '../../../runtime/base/index.js';
+} from '../../../protocols/transaction/index.ts';
+import { assert, isBytes, isThemisError, type KeyRange } from '../../../runtime/base/index.ts';
 import {
   BlobReference,
   type EntryVisitor,
@@ -29,15 +29,15 @@ import {
   type StateQuery,
   type StoreCursor,
   type VersionedReader,
-} from '../../../storage/state/index.js';
-import { WaitingCursor } from '../../scans/index.js';
-import type { ValueWriter } from '../../values/index.js';
-import { checkPartLimits } from '../../writes/index.js';
-import { noSpaceForState, type StateClient } from '../apply/state-client.js';
-import type { Backend } from '../backend/backend.js';
-import type { Committer } from '../commit/committer.js';
-import type { ReadHorizon } from '../commit/read-horizon.js';
-import type { EngineMetrics } from '../metrics/metric-catalog.js';
+} from '../../../storage/state/index.ts';
+import { WaitingCursor } from '../../scans/index.ts';
+import type { ValueWriter } from '../../values/index.ts';
+import { checkPartLimits } from '../../writes/index.ts';
+import { noSpaceForState, type StateClient } from '../apply/state-client.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { Committer } from '../commit/committer.ts';
+import type { ReadHorizon } from '../commit/read-horizon.ts';
+import type { EngineMetrics } from '../metrics/metric-catalog.ts';
 
 interface ReadableStore {
   readonly horizon: ReadHorizon;

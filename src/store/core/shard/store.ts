@@ -12,7 +12,7 @@
  * only up to the applied position.
  */
 
-import type { ReplicatedLog } from '../../../protocols/consensus/index.js';
+import type { ReplicatedLog } from '../../../protocols/consensus/index.ts';
 import {
   assert,
   type ByteQueue,
@@ -21,9 +21,9 @@ import {
   type KeyRange,
   must,
   ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type ByteRange, chunksOfKey, lengthOf, namingKey } from '../../../storage/blob/index.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type ByteRange, chunksOfKey, lengthOf, namingKey } from '../../../storage/blob/index.ts';
 import {
   BlobReference,
   type EntryVisitor,
@@ -36,27 +36,27 @@ import {
   type StoredValue,
   type ValueOrPromise,
   VersionedReader,
-} from '../../../storage/state/index.js';
-import type { EncodedValue, ValueStat } from '../../contract/index.js';
-import { AroundLost, HoldingCursor, WaitingCursor } from '../../scans/index.js';
-import { type BlobSink, ValueWriter } from '../../values/index.js';
-import type { ChangeFeed } from '../../watch/index.js';
-import { isKeyList, notFound } from '../../writes/index.js';
-import { BacklogReader, type LogBacklog } from '../apply/backlog-reader.js';
-import type { StateListener } from '../apply/state-client.js';
-import type { Backend, OpenState } from '../backend/backend.js';
-import { ApplyLag } from '../commit/apply-lag.js';
-import type { Committer } from '../commit/committer.js';
-import { createExpiringCommitter } from '../commit/expiring-committer.js';
-import type { ExpirySweeper } from '../commit/expiry-sweeper.js';
-import { ReadHorizon } from '../commit/read-horizon.js';
-import type { OperationsAt } from '../commit/write-queues.js';
-import type { EngineMetrics } from '../metrics/metric-catalog.js';
-import type { Checkpoint } from '../upkeep/checkpoint.js';
-import { ShardSpace } from './shard-space.js';
-import { type ReadChanges, StoreChanges } from './store-changes.js';
-import { StoreShard } from './store-shard.js';
-import { type ClearingReplica, UnfinishedClears } from './unfinished-clears.js';
+} from '../../../storage/state/index.ts';
+import type { EncodedValue, ValueStat } from '../../contract/index.ts';
+import { AroundLost, HoldingCursor, WaitingCursor } from '../../scans/index.ts';
+import { type BlobSink, ValueWriter } from '../../values/index.ts';
+import type { ChangeFeed } from '../../watch/index.ts';
+import { isKeyList, notFound } from '../../writes/index.ts';
+import { BacklogReader, type LogBacklog } from '../apply/backlog-reader.ts';
+import type { StateListener } from '../apply/state-client.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
+import { ApplyLag } from '../commit/apply-lag.ts';
+import type { Committer } from '../commit/committer.ts';
+import { createExpiringCommitter } from '../commit/expiring-committer.ts';
+import type { ExpirySweeper } from '../commit/expiry-sweeper.ts';
+import { ReadHorizon } from '../commit/read-horizon.ts';
+import type { OperationsAt } from '../commit/write-queues.ts';
+import type { EngineMetrics } from '../metrics/metric-catalog.ts';
+import type { Checkpoint } from '../upkeep/checkpoint.ts';
+import { ShardSpace } from './shard-space.ts';
+import { type ReadChanges, StoreChanges } from './store-changes.ts';
+import { StoreShard } from './store-shard.ts';
+import { type ClearingReplica, UnfinishedClears } from './unfinished-clears.ts';
 
 export interface StoreDeps {
   readonly backend: Backend;

@@ -4,9 +4,9 @@
  * second would cause several full garbage collections a second.
  */
 
-import { type KeyRange, KiB, MiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type ChangePage, isChangeOf, PageCommands, putsLarge } from '../../watch/index.js';
+import { type KeyRange, KiB, MiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type ChangePage, isChangeOf, PageCommands, putsLarge } from '../../watch/index.ts';
 
 /** A chunk holds an index of its commands (version and end offset), followed by their bytes. */
 const [listBytes, chunkBytes] = [128 * KiB, MiB];

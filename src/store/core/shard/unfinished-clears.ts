@@ -21,10 +21,10 @@
  * that were written between the two.
  */
 
-import { nameOf } from '../../../protocols/transaction/index.js';
-import { harmless, type KeyRange } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle } from '../../../runtime/io/index.js';
+import { nameOf } from '../../../protocols/transaction/index.ts';
+import { harmless, type KeyRange } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle } from '../../../runtime/io/index.ts';
 import {
   clearKeys,
   clearsFlagKey,
@@ -33,17 +33,17 @@ import {
   type StoreCursor,
   toStoredKey,
   unlessDamaged,
-} from '../../../storage/state/index.js';
-import { notLeader } from '../../contract/index.js';
+} from '../../../storage/state/index.ts';
+import { notLeader } from '../../contract/index.ts';
 import {
   type ClearRecord,
   type ClearScope,
   clearRecordKey,
   decodeClearRecord,
   putClearRecord,
-} from '../../writes/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { EngineMetrics } from '../metrics/metric-catalog.js';
+} from '../../writes/index.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { EngineMetrics } from '../metrics/metric-catalog.ts';
 import {
   type ClearedRange,
   type ClearedStore,
@@ -52,7 +52,7 @@ import {
   nextKeys,
   olderOf,
   recordedClear,
-} from './clear-entries.js';
+} from './clear-entries.ts';
 
 export interface UnfinishedClearsDeps {
   readonly backend: Pick<Backend, 'events' | 'clock' | 'timers'>;

@@ -6,8 +6,8 @@
  * much. The plan lies in shared memory: it passes between threads without a copy, and a step
  * decodes only the files that it reads.
  */
-import { limits } from '../../../runtime/config/index.js';
-import { readSmallFile, unchangedFiles } from '../../../runtime/io/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import { readSmallFile, unchangedFiles } from '../../../runtime/io/index.ts';
 import {
   bytesOfFiles,
   type LinkedSnapshot,
@@ -17,9 +17,9 @@ import {
   type TableDeps,
   type TableGroup,
   tablesIn,
-} from '../../../storage/tables/index.js';
-import { logDirectory, segmentSequence } from '../../../storage/wal/index.js';
-import { findSnapshots, type SnapshotOwner } from './snapshot-tasks.js';
+} from '../../../storage/tables/index.ts';
+import { logDirectory, segmentSequence } from '../../../storage/wal/index.ts';
+import { findSnapshots, type SnapshotOwner } from './snapshot-tasks.ts';
 
 export interface AuditTarget extends SnapshotOwner {
   readonly statePath: string;

@@ -17,10 +17,10 @@
  *
  * It only saves work, and is not synced: if it is lost or torn, the pass starts over.
  */
-import { codeOf, messageOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { alignedBytes, hardLinks, readDamaged, withFile } from '../../../runtime/io/index.js';
-import type { BlockFormat } from '../../../runtime/kernel/index.js';
+import { codeOf, messageOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { alignedBytes, hardLinks, readDamaged, withFile } from '../../../runtime/io/index.ts';
+import type { BlockFormat } from '../../../runtime/kernel/index.ts';
 import {
   type FileCondition,
   hasSoundParity,
@@ -34,9 +34,9 @@ import {
   tableName,
   tablesIn,
   writeStateNote,
-} from '../../../storage/tables/index.js';
-import { checkSegment, verifySnapshot } from '../../../storage/wal/index.js';
-import { stagingBytes } from '../log/log-terms.js';
+} from '../../../storage/tables/index.ts';
+import { checkSegment, verifySnapshot } from '../../../storage/wal/index.ts';
+import { stagingBytes } from '../log/log-terms.ts';
 import {
   type AuditPlan,
   type AuditTarget,
@@ -44,7 +44,7 @@ import {
   type PlannedFile,
   planAudit,
   planStamp,
-} from './audit-plan.js';
+} from './audit-plan.ts';
 
 /** How far a pass has come: it has read all files from the rank `below` on. */
 export interface AuditPosition {

@@ -1,15 +1,15 @@
 /** The compute tasks of an erasure. docs/internals/ERASURE.md lists every kind of file. */
-import { compareKeys } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
-import { findFormerDevices } from '../../../storage/device/index.js';
-import { asidePath } from '../../../storage/state/index.js';
-import { findDeadValue, type LiveTable, tablesIn } from '../../../storage/tables/index.js';
-import { isSuperseded, mayHaveRecordsUpTo } from '../../../storage/wal/index.js';
-import { lostName } from '../folder/folder-kind.js';
-import { stateDirectory } from '../folder/state-copy.js';
-import { readingState, type StateReadDeps } from './snapshot-tasks.js';
-import { copyPath } from './table-copy.js';
+import { compareKeys } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.ts';
+import { findFormerDevices } from '../../../storage/device/index.ts';
+import { asidePath } from '../../../storage/state/index.ts';
+import { findDeadValue, type LiveTable, tablesIn } from '../../../storage/tables/index.ts';
+import { isSuperseded, mayHaveRecordsUpTo } from '../../../storage/wal/index.ts';
+import { lostName } from '../folder/folder-kind.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
+import { readingState, type StateReadDeps } from './snapshot-tasks.ts';
+import { copyPath } from './table-copy.ts';
 
 export interface InFolder {
   /** The folder of a plain store, of a node, or of one of its replicas. */

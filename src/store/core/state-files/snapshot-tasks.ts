@@ -6,11 +6,11 @@
  *   links   the state's own tables (linked-snapshot.ts): of a large state
  */
 
-import { restsOf, type ThreadThrottle } from '../../../runtime/background/index.js';
-import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { bodyOf } from '../../../runtime/codec/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { hardLinks, unlessRefused } from '../../../runtime/io/index.js';
+import { restsOf, type ThreadThrottle } from '../../../runtime/background/index.ts';
+import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { bodyOf } from '../../../runtime/codec/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { hardLinks, unlessRefused } from '../../../runtime/io/index.ts';
 import {
   type DigestQuery,
   digestRange,
@@ -21,7 +21,7 @@ import {
   type WrittenSnapshot,
   writeLinkedSnapshot,
   writeStateSnapshot,
-} from '../../../storage/state/index.js';
+} from '../../../storage/state/index.ts';
 import {
   bytesOfFiles,
   hasSoundParity,
@@ -35,7 +35,7 @@ import {
   type TableDeps,
   tableName,
   tablesIn,
-} from '../../../storage/tables/index.js';
+} from '../../../storage/tables/index.ts';
 import {
   type Identity,
   listSnapshots,
@@ -43,7 +43,7 @@ import {
   pruneSnapshots,
   type SnapshotSetAside,
   setSnapshotAside,
-} from '../../../storage/wal/index.js';
+} from '../../../storage/wal/index.ts';
 
 export type SnapshotKind = 'copy' | 'links';
 

@@ -8,16 +8,16 @@
  * Both are laid out as a linked snapshot (linked-snapshot.ts), which the second one becomes.
  * Both ends verify the blocks and the records of each table.
  */
-import { compareKeys, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { compareKeys, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   hardLinks,
   readWhole,
   unlessRefused,
   withFile,
   writeWhole,
-} from '../../../runtime/io/index.js';
-import { decodeMeta, reservedKeysStart, toStoredKey } from '../../../storage/state/index.js';
+} from '../../../runtime/io/index.ts';
+import { decodeMeta, reservedKeysStart, toStoredKey } from '../../../storage/state/index.ts';
 import {
   type LiveTable,
   linkedCorrupt,
@@ -31,9 +31,9 @@ import {
   type TableDeps,
   tableName,
   writeDescription,
-} from '../../../storage/tables/index.js';
-import { stateDirectory } from '../folder/state-copy.js';
-import type { SnapshotOwner, StateReadDeps } from './snapshot-tasks.js';
+} from '../../../storage/tables/index.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
+import type { SnapshotOwner, StateReadDeps } from './snapshot-tasks.ts';
 
 /** Number 0 is the MANIFEST. A file is longer than its table by the parity. */
 type CopiedFile = NamedTable & { readonly fileBytes: number };

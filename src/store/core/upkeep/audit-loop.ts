@@ -4,11 +4,11 @@ import type {
   BackgroundPass,
   RateLimit,
   WorkMeter,
-} from '../../../runtime/background/index.js';
-import { messageOf } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle } from '../../../runtime/io/index.js';
-import type { Backend } from '../backend/backend.js';
+} from '../../../runtime/background/index.ts';
+import { messageOf } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle } from '../../../runtime/io/index.ts';
+import type { Backend } from '../backend/backend.ts';
 
 export interface AuditLoopDeps {
   readonly backend: Pick<Backend, 'timers' | 'background'>;

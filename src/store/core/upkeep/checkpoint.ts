@@ -18,15 +18,15 @@
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
  * resort of a full disk.
  */
-import type { BackgroundPass, ThreadThrottle } from '../../../runtime/background/index.js';
-import { assert, harmless, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { asThemisError } from '../../../storage/blob/index.js';
-import { tablesDamaged } from '../../../storage/tables/index.js';
-import type { Backend } from '../backend/backend.js';
-import type { SnapshotKind } from '../state-files/snapshot-tasks.js';
-import { FileConditions } from './file-conditions.js';
-import { ReplacedTables } from './replaced-tables.js';
+import type { BackgroundPass, ThreadThrottle } from '../../../runtime/background/index.ts';
+import { assert, harmless, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { asThemisError } from '../../../storage/blob/index.ts';
+import { tablesDamaged } from '../../../storage/tables/index.ts';
+import type { Backend } from '../backend/backend.ts';
+import type { SnapshotKind } from '../state-files/snapshot-tasks.ts';
+import { FileConditions } from './file-conditions.ts';
+import { ReplacedTables } from './replaced-tables.ts';
 
 export interface CheckpointResult {
   readonly kind: SnapshotKind;

@@ -1,9 +1,9 @@
 /** Runs the passes that compact deleted keys out of the tables (native/leveldb/deletions.h). */
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { AuditLoop, type AuditLoopStep } from './audit-loop.js';
-import type { Checkpoint } from './checkpoint.js';
-import type { OrderAuditDeps } from './order-audit.js';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { AuditLoop, type AuditLoopStep } from './audit-loop.ts';
+import type { Checkpoint } from './checkpoint.ts';
+import type { OrderAuditDeps } from './order-audit.ts';
 
 /** Shares the rate of the audits. Invariant: no step begins on a full disk or a damaged state. */
 export class DeletionCompactor {

@@ -5,10 +5,10 @@
  * Invariants: the timer runs from the first refusal until a check finds room, and never after
  * `close`; the events `disk full` and `disk has room` alternate.
  */
-import { assert, harmless } from '../../../runtime/base/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
-import { type Log, type SpaceLevel, spaceLevels } from '../../../storage/wal/index.js';
+import { assert, harmless } from '../../../runtime/base/index.ts';
+import type { EventRecorder } from '../../../runtime/events/index.ts';
+import type { TimerHandle, Timing } from '../../../runtime/io/index.ts';
+import { type Log, type SpaceLevel, spaceLevels } from '../../../storage/wal/index.ts';
 
 export interface DiskWatchDeps extends Omit<SpaceReliefOptions, 'isWanted'> {
   readonly log: Pick<Log, 'spaceLevel' | 'spaceLeft' | 'mustShed' | 'makeRoom'>;

@@ -7,7 +7,7 @@ import {
   type RepairInputs,
   type RepairPlan,
   type StorePart,
-} from '../../../storage/tables/index.js';
+} from '../../../storage/tables/index.ts';
 
 const sources = ['snapshot', 'parity', 'log'] as const;
 

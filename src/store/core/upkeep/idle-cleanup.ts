@@ -10,10 +10,10 @@
  * A log without a history is also replaced by snapshots (store-rest.ts).
  * Compactions go on for a while after the last write, so a long pause has several cleanups.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle } from '../../../runtime/io/index.js';
-import { type Log, spaceLevels } from '../../../storage/wal/index.js';
-import type { Backend } from '../backend/backend.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle } from '../../../runtime/io/index.ts';
+import { type Log, spaceLevels } from '../../../storage/wal/index.ts';
+import type { Backend } from '../backend/backend.ts';
 
 export interface IdleCleanupDeps {
   readonly backend: Pick<Backend, 'timers' | 'events'>;

@@ -8,11 +8,11 @@ import {
   isThemisError,
   printableText,
   type ThemisError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { toUserKey, userKeysEnd } from '../../../storage/state/index.js';
-import type { Backend, OpenState } from '../backend/backend.js';
-import { AuditLoop, type AuditLoopDeps } from './audit-loop.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { toUserKey, userKeysEnd } from '../../../storage/state/index.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
+import { AuditLoop, type AuditLoopDeps } from './audit-loop.ts';
 
 export interface OrderAuditDeps extends AuditLoopDeps {
   readonly backend: Backend;

@@ -4,8 +4,8 @@
  * commit on, until neither commits nor compactions have come for a pause. The idle cleanup does the
  * rest.
  */
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.ts';
 
 const pollMs = 100;
 

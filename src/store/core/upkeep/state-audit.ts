@@ -4,16 +4,16 @@
  * end. state-files/audit-step.ts does the reading. Whenever the state is found to lack a sound
  * source, by the audit or otherwise, snapshots are tried until one succeeds.
  */
-import type { WorkMeter } from '../../../runtime/background/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle } from '../../../runtime/io/index.js';
-import type { AuditProgress } from '../../contract/index.js';
-import type { AuditFinding, AuditPosition, TableFault } from '../state-files/audit-step.js';
-import { AuditLoop, type AuditLoopStep } from './audit-loop.js';
-import type { Checkpoint } from './checkpoint.js';
-import { DeletionCompactor } from './deletion-compactor.js';
-import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
+import type { WorkMeter } from '../../../runtime/background/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { TimerHandle } from '../../../runtime/io/index.ts';
+import type { AuditProgress } from '../../contract/index.ts';
+import type { AuditFinding, AuditPosition, TableFault } from '../state-files/audit-step.ts';
+import { AuditLoop, type AuditLoopStep } from './audit-loop.ts';
+import type { Checkpoint } from './checkpoint.ts';
+import { DeletionCompactor } from './deletion-compactor.ts';
+import { OrderAudit, type OrderAuditDeps } from './order-audit.ts';
 
 /** Longest delay between two attempts of a snapshot that restores lost redundancy. */
 const protectMsMax = 60_000;

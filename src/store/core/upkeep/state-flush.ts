@@ -8,12 +8,12 @@
  * It follows a pause of `flushCheckMs`, but at most once in `flushIntervalMsMin`. Writes that never
  * pause wait for `flushDelayMsMax`. Unlike idle-cleanup.ts, it counts every write, however short.
  */
-import { isThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { hasDescriptors, type TimerHandle } from '../../../runtime/io/index.js';
-import { isShortOfSpace, type Log, spaceLevels } from '../../../storage/wal/index.js';
-import type { Backend, OpenState } from '../backend/backend.js';
-import type { Checkpoint } from './checkpoint.js';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { hasDescriptors, type TimerHandle } from '../../../runtime/io/index.ts';
+import { isShortOfSpace, type Log, spaceLevels } from '../../../storage/wal/index.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
+import type { Checkpoint } from './checkpoint.ts';
 
 interface FlushedShard {
   readonly state: OpenState;

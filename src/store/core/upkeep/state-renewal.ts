@@ -11,25 +11,25 @@
  * state-rebuild.ts builds both.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { isTransient, pause, systemFailure } from '../../../runtime/io/index.js';
-import { isNotStarted } from '../../../runtime/pool/index.js';
+import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { isTransient, pause, systemFailure } from '../../../runtime/io/index.ts';
+import { isNotStarted } from '../../../runtime/pool/index.ts';
 import {
   type LiveSnapshots,
   readStateMeta,
   type StateControl,
   type SwitchedStore,
-} from '../../../storage/state/index.js';
-import { damageBehind, isDeviceError } from '../../../storage/tables/index.js';
-import type { StateRebuildReport } from '../../contract/index.js';
-import type { Backend, RenewedState } from '../backend/backend.js';
-import type { ComputeTarget } from '../backend/compute-tasks.js';
-import { stateDirectory } from '../folder/state-copy.js';
-import type { LogLocation } from '../log/log-service.js';
-import type { EngineMetrics } from '../metrics/metric-catalog.js';
-import type { StateReplay } from '../recovery/state-rebuild.js';
-import type { StateRepair } from './state-repair.js';
+} from '../../../storage/state/index.ts';
+import { damageBehind, isDeviceError } from '../../../storage/tables/index.ts';
+import type { StateRebuildReport } from '../../contract/index.ts';
+import type { Backend, RenewedState } from '../backend/backend.ts';
+import type { ComputeTarget } from '../backend/compute-tasks.ts';
+import { stateDirectory } from '../folder/state-copy.ts';
+import type { LogLocation } from '../log/log-service.ts';
+import type { EngineMetrics } from '../metrics/metric-catalog.ts';
+import type { StateReplay } from '../recovery/state-rebuild.ts';
+import type { StateRepair } from './state-repair.ts';
 
 /** Delay before the second attempt; it doubles up to the maximum. */
 const retryMs = 50;

@@ -6,19 +6,19 @@
  *   they are sound  the error has passed, or parity has repaired them: the store goes on
  *   they are not    health() and failed reads name the ranges, and the rebuild is tried again later
  */
-import { codeOf, harmless, messageOf, type ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { isTransient, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
-import { isNotStarted } from '../../../runtime/pool/index.js';
-import { losesKeys, rangeDamaged } from '../../../storage/state/index.js';
+import { codeOf, harmless, messageOf, type ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { isTransient, type TimerHandle, type Timing } from '../../../runtime/io/index.ts';
+import { isNotStarted } from '../../../runtime/pool/index.ts';
+import { losesKeys, rangeDamaged } from '../../../storage/state/index.ts';
 import {
   damageBehind,
   isDeviceError,
   isStateBroken,
   type StateDamage,
   type TableLosses,
-} from '../../../storage/tables/index.js';
-import type { FileConditions } from './file-conditions.js';
+} from '../../../storage/tables/index.ts';
+import type { FileConditions } from './file-conditions.ts';
 
 export interface StateRepairDeps extends Timing {
   readonly conditions: FileConditions;

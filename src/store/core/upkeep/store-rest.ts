@@ -10,19 +10,19 @@
  * These are the steps of a running store, so a crash or a deadline between any two loses nothing.
  * A log with a history is not sealed: the unused part of a segment would count as history.
  */
-import { harmless, MiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
+import { harmless, MiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { within } from '../../../runtime/io/index.ts';
 import {
   isShortOfSpace,
   type Log,
   shortestSegmentBytes,
   spaceLevels,
-} from '../../../storage/wal/index.js';
-import type { Backend, OpenState } from '../backend/backend.js';
-import { logBytesOf, segmentSizesOf } from '../backend/light-folder.js';
-import type { WatchHistory } from '../log/watch-history.js';
-import type { Checkpoint } from './checkpoint.js';
+} from '../../../storage/wal/index.ts';
+import type { Backend, OpenState } from '../backend/backend.ts';
+import { logBytesOf, segmentSizesOf } from '../backend/light-folder.ts';
+import type { WatchHistory } from '../log/watch-history.ts';
+import type { Checkpoint } from './checkpoint.ts';
 
 export interface RestingShard {
   readonly state: OpenState;

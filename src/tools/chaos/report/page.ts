@@ -6,9 +6,9 @@ import {
   problemsOf,
   type ReportTable,
   tablesOf,
-} from './report-text.js';
-import { type ChaosReport, outageMsMin } from './run-report.js';
-import { escapedHtml } from './timeline.js';
+} from './report-text.ts';
+import { type ChaosReport, outageMsMin } from './run-report.ts';
+import { escapedHtml } from './timeline.ts';
 
 export interface ChaosResult {
   readonly report: ChaosReport;

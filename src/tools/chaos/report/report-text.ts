@@ -1,6 +1,6 @@
 /** The words and tables of a report, which the terminal and the page share. */
-import { planText } from '../scenarios/stage.js';
-import type { ChaosReport } from './run-report.js';
+import { planText } from '../scenarios/stage.ts';
+import type { ChaosReport } from './run-report.ts';
 
 export interface ReportTable {
   /** A title that begins with `>` marks a numeric column. */

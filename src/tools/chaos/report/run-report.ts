@@ -1,9 +1,9 @@
 /** The result of a run as plain data, and statistics of what its clients observed. */
 
-import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import type { FaultSpan } from '../scenarios/stage.js';
-import type { CallTiming } from '../workloads/workload.js';
-import type { WorkloadName } from '../workloads/workload-names.js';
+import type { ProtocolName } from '../../../protocols/transaction/index.ts';
+import type { FaultSpan } from '../scenarios/stage.ts';
+import type { CallTiming } from '../workloads/workload.ts';
+import type { WorkloadName } from '../workloads/workload-names.ts';
 
 /** `inconclusive`: no violation was found, but a check lacks evidence or could not finish. */
 export type ChaosVerdict = 'passed' | 'failed' | 'inconclusive';

@@ -1,9 +1,9 @@
 /** The timeline of a run as SVG: faults by host, the rate of writes, and the calls by workload. */
-import type { HostEvent } from '../rig/own-cluster.js';
-import { planText } from '../scenarios/stage.js';
-import type { CallTiming } from '../workloads/workload.js';
-import { timeText } from './report-text.js';
-import { type ChaosReport, lengthOf, outageMsMin } from './run-report.js';
+import type { HostEvent } from '../rig/own-cluster.ts';
+import { planText } from '../scenarios/stage.ts';
+import type { CallTiming } from '../workloads/workload.ts';
+import { timeText } from './report-text.ts';
+import { type ChaosReport, lengthOf, outageMsMin } from './run-report.ts';
 
 /** Fixed, so that the SVG's size does not depend on the length of the run. */
 const slices = 160;

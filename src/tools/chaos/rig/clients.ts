@@ -1,13 +1,13 @@
 /** The client processes of a run, and their records, kept in files that survive a kill. */
 
-import { must } from '../../../runtime/base/index.js';
-import { readWhole, withFile, within } from '../../../runtime/io/index.js';
-import { type AimName, allAims } from '../workloads/all-workloads.js';
-import type { ClientJob, ClientOrder, ClientReply } from '../workloads/client.js';
-import { KeyRecorder } from '../workloads/key-recorder.js';
-import type { RecordSource } from '../workloads/workload.js';
-import type { ChildProgram } from './child-program.js';
-import type { Site } from './site.js';
+import { must } from '../../../runtime/base/index.ts';
+import { readWhole, withFile, within } from '../../../runtime/io/index.ts';
+import { type AimName, allAims } from '../workloads/all-workloads.ts';
+import type { ClientJob, ClientOrder, ClientReply } from '../workloads/client.ts';
+import { KeyRecorder } from '../workloads/key-recorder.ts';
+import type { RecordSource } from '../workloads/workload.ts';
+import type { ChildProgram } from './child-program.ts';
+import type { Site } from './site.ts';
 
 export const clientHosts: readonly string[] = ['client-1', 'client-2', 'client-3'];
 

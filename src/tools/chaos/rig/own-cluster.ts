@@ -1,14 +1,14 @@
 /** The nodes of a run: processes of `themis node` on loopback, with mutual TLS. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { must, ThemisError } from '../../../runtime/base/index.js';
-import { copyFolder, machineMs, systemRandom, within } from '../../../runtime/io/index.js';
-import type { GroupStatus } from '../../../store/contract/index.js';
-import { firstShards } from '../workloads/first-shards.js';
-import { connectOfRelease } from '../workloads/release-client.js';
-import type { ChildProgram, ThemisProgram } from './child-program.js';
-import { freePorts, loopback, Proxies } from './proxies.js';
-import { chaosWaitMsMax, type Site } from './site.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { must, ThemisError } from '../../../runtime/base/index.ts';
+import { copyFolder, machineMs, systemRandom, within } from '../../../runtime/io/index.ts';
+import type { GroupStatus } from '../../../store/contract/index.ts';
+import { firstShards } from '../workloads/first-shards.ts';
+import { connectOfRelease } from '../workloads/release-client.ts';
+import type { ChildProgram, ThemisProgram } from './child-program.ts';
+import { freePorts, loopback, Proxies } from './proxies.ts';
+import { chaosWaitMsMax, type Site } from './site.ts';
 
 /** A line of a node's log. */
 export interface HostEvent {

@@ -4,13 +4,13 @@
  */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { codeOf, MiB } from '../../../runtime/base/index.js';
+import { codeOf, MiB } from '../../../runtime/base/index.ts';
 import {
   machineMs,
   type RandomStream,
   systemRandom,
   type Timers,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 
 /** The state of one direction of a link. */
 export interface LinkFault {

@@ -1,7 +1,7 @@
 /** The folder, the child processes and the waits of one run. Closing it ends them all. */
 
 import { join } from 'node:path';
-import { type Breakpoint, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { type Breakpoint, messageOf, ThemisError } from '../../../runtime/base/index.ts';
 import {
   type FileSystem,
   type InjectedFaults,
@@ -11,9 +11,9 @@ import {
   type Timers,
   withFile,
   writeWhole,
-} from '../../../runtime/io/index.js';
-import { workerUrls } from '../../../runtime/pool/index.js';
-import { ChildProgram, type ThemisProgram } from './child-program.js';
+} from '../../../runtime/io/index.ts';
+import { workerUrls } from '../../../runtime/pool/index.ts';
+import { ChildProgram, type ThemisProgram } from './child-program.ts';
 
 export interface ChaosDeps {
   readonly fileSystem: FileSystem;

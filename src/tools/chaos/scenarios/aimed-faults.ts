@@ -2,18 +2,18 @@
  * Scenarios whose fault must meet a short state, such as a commit under way. A client brings that
  * state about, and each round reports whether its fault hit it.
  */
-import { ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { clientHosts } from '../rig/clients.js';
-import { founders } from '../rig/own-cluster.js';
-import { committingAt } from '../workloads/commits.js';
-import { firstShardOf } from '../workloads/first-shards.js';
-import type { LeaseEntry } from '../workloads/leases.js';
-import { findInStore } from '../workloads/writes.js';
-import { makeEveryCall } from './operations.js';
-import { killed, killedClient, stoppedClient } from './process-faults.js';
-import type { ChaosScenario, Stage } from './stage.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { clientHosts } from '../rig/clients.ts';
+import { founders } from '../rig/own-cluster.ts';
+import { committingAt } from '../workloads/commits.ts';
+import { firstShardOf } from '../workloads/first-shards.ts';
+import type { LeaseEntry } from '../workloads/leases.ts';
+import { findInStore } from '../workloads/writes.ts';
+import { makeEveryCall } from './operations.ts';
+import { killed, killedClient, stoppedClient } from './process-faults.ts';
+import type { ChaosScenario, Stage } from './stage.ts';
 
 /** Stretches a commit over several shards to some tens of milliseconds, so that a kill lands in it. */
 const commitDelayMs = 15;

@@ -1,19 +1,19 @@
 /** Every scenario, in the order of `themis chaos list`. */
-import { aimedScenarios } from './aimed-faults.js';
-import { disasterScenarios } from './disasters.js';
-import { hangDisk, machineScenarios } from './machine-faults.js';
+import { aimedScenarios } from './aimed-faults.ts';
+import { disasterScenarios } from './disasters.ts';
+import { hangDisk, machineScenarios } from './machine-faults.ts';
 import {
   delayClient,
   isolateLeader,
   networkScenarios,
   partitionClient,
   partitionLeader,
-} from './network-faults.js';
-import { operationScenarios, restartNode, splitShard, splitsMax } from './operations.js';
-import { killClient, killNode, processScenarios, stopClient, stopNode } from './process-faults.js';
-import type { ListedScenario, Stage } from './stage.js';
-import { tableDamage } from './table-damage.js';
-import { windowScenarios } from './windows.js';
+} from './network-faults.ts';
+import { operationScenarios, restartNode, splitShard, splitsMax } from './operations.ts';
+import { killClient, killNode, processScenarios, stopClient, stopNode } from './process-faults.ts';
+import type { ListedScenario, Stage } from './stage.ts';
+import { tableDamage } from './table-damage.ts';
+import { windowScenarios } from './windows.ts';
 
 const nodeFaults: readonly ((stage: Stage) => Promise<void>)[] = [
   async (stage) => killNode(stage, await stage.leader()),

@@ -1,11 +1,11 @@
 /** Scenarios in which a majority is unreachable or lost, or a store is restored. */
 
-import { machineMs, nodeClock } from '../../../runtime/io/index.js';
-import { clientHosts } from '../rig/clients.js';
-import { recordedKeys } from '../workloads/recorded-keys.js';
-import { findInCopy, type WriteEntry } from '../workloads/writes.js';
-import { killed, killNode } from './process-faults.js';
-import type { ChaosScenario, Stage } from './stage.js';
+import { machineMs, nodeClock } from '../../../runtime/io/index.ts';
+import { clientHosts } from '../rig/clients.ts';
+import { recordedKeys } from '../workloads/recorded-keys.ts';
+import { findInCopy, type WriteEntry } from '../workloads/writes.ts';
+import { killed, killNode } from './process-faults.ts';
+import type { ChaosScenario, Stage } from './stage.ts';
 
 const successors = ['new-1', 'new-2', 'new-3'];
 /** An archive has one restore point per second. */

@@ -1,10 +1,10 @@
 /** Scenarios in which clocks step, and disks are slow, full, broken or lost. */
 
-import { limits } from '../../../runtime/config/index.js';
-import type { InjectedDisk } from '../../../runtime/io/index.js';
-import { clientHosts } from '../rig/clients.js';
-import { founders, numberOfNode } from '../rig/own-cluster.js';
-import type { ChaosScenario, Stage } from './stage.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { InjectedDisk } from '../../../runtime/io/index.ts';
+import { clientHosts } from '../rig/clients.ts';
+import { founders, numberOfNode } from '../rig/own-cluster.ts';
+import type { ChaosScenario, Stage } from './stage.ts';
 
 /** Below five minutes, the time by which certificates are backdated. */
 const clockStepsSeconds = [3, 45, 240];

@@ -1,8 +1,8 @@
 /** Scenarios in which links are cut, late or lossy. */
-import { clientHosts } from '../rig/clients.js';
-import { founders } from '../rig/own-cluster.js';
-import type { Proxies } from '../rig/proxies.js';
-import type { ChaosScenario, Stage, StageTarget } from './stage.js';
+import { clientHosts } from '../rig/clients.ts';
+import { founders } from '../rig/own-cluster.ts';
+import type { Proxies } from '../rig/proxies.ts';
+import type { ChaosScenario, Stage, StageTarget } from './stage.ts';
 
 const everybody = [...founders, ...clientHosts];
 const cut = { delayMs: Number.POSITIVE_INFINITY };

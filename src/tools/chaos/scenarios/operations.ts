@@ -1,11 +1,11 @@
 /** Scenarios in which an operator changes the cluster while clients work. */
-import { messageOf } from '../../../runtime/base/index.js';
-import type { GroupStatus } from '../../../store/contract/index.js';
-import { clientHosts } from '../rig/clients.js';
-import { founders, numberOfNode } from '../rig/own-cluster.js';
-import { firstShards } from '../workloads/first-shards.js';
-import { killNode } from './process-faults.js';
-import type { ChaosScenario, Stage } from './stage.js';
+import { messageOf } from '../../../runtime/base/index.ts';
+import type { GroupStatus } from '../../../store/contract/index.ts';
+import { clientHosts } from '../rig/clients.ts';
+import { founders, numberOfNode } from '../rig/own-cluster.ts';
+import { firstShards } from '../workloads/first-shards.ts';
+import { killNode } from './process-faults.ts';
+import type { ChaosScenario, Stage } from './stage.ts';
 
 export const splitsMax = 8;
 const newcomer = 'node-4';

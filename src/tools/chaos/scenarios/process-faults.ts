@@ -1,9 +1,9 @@
 /** Scenarios in which processes are killed, stopped, or started twice. */
 import { join } from 'node:path';
-import { messageOf } from '../../../runtime/base/index.js';
-import { clientHosts } from '../rig/clients.js';
-import { founders } from '../rig/own-cluster.js';
-import type { ChaosScenario, Stage, StageTarget } from './stage.js';
+import { messageOf } from '../../../runtime/base/index.ts';
+import { clientHosts } from '../rig/clients.ts';
+import { founders } from '../rig/own-cluster.ts';
+import type { ChaosScenario, Stage, StageTarget } from './stage.ts';
 
 /** Longer than a client waits for a leader. */
 const longStopMs = 12_000;

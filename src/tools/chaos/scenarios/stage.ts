@@ -3,14 +3,14 @@
  * on the cluster, so a seed reproduces the kinds, targets and lengths of the faults. A target is a
  * role, such as the leader of shard 2; the node in that role may differ between runs.
  */
-import { must, type Probe } from '../../../runtime/base/index.js';
-import { machineMs, type RandomStream, seededRandom } from '../../../runtime/io/index.js';
-import { type Clients, clientHosts } from '../rig/clients.js';
-import { founders, type OwnCluster } from '../rig/own-cluster.js';
-import type { Site } from '../rig/site.js';
-import { firstShards } from '../workloads/first-shards.js';
-import type { WorkloadContext } from '../workloads/workload.js';
-import type { WorkloadName } from '../workloads/workload-names.js';
+import { must, type Probe } from '../../../runtime/base/index.ts';
+import { machineMs, type RandomStream, seededRandom } from '../../../runtime/io/index.ts';
+import { type Clients, clientHosts } from '../rig/clients.ts';
+import { founders, type OwnCluster } from '../rig/own-cluster.ts';
+import type { Site } from '../rig/site.ts';
+import { firstShards } from '../workloads/first-shards.ts';
+import type { WorkloadContext } from '../workloads/workload.ts';
+import type { WorkloadName } from '../workloads/workload-names.ts';
 
 export interface ChaosScenario {
   readonly name: string;

@@ -1,11 +1,11 @@
 /** The scenario in which no replica of a shard is whole, while every key is sound on two nodes. */
 import { join } from 'node:path';
-import { must } from '../../../runtime/base/index.js';
-import { readSmallFile, withFile, writeWhole } from '../../../runtime/io/index.js';
-import { founders } from '../rig/own-cluster.js';
-import { noiseText } from '../workloads/draws.js';
-import { firstShardOf } from '../workloads/first-shards.js';
-import type { ChaosScenario, Stage } from './stage.js';
+import { must } from '../../../runtime/base/index.ts';
+import { readSmallFile, withFile, writeWhole } from '../../../runtime/io/index.ts';
+import { founders } from '../rig/own-cluster.ts';
+import { noiseText } from '../workloads/draws.ts';
+import { firstShardOf } from '../workloads/first-shards.ts';
+import type { ChaosScenario, Stage } from './stage.ts';
 
 /** The braces keep the ballast in one shard. */
 const prefix = 'ballast/{ballast}/';

@@ -2,15 +2,15 @@
  * Scenarios that hold a short window open. Rival calls meet it, a second fault hits the node that
  * works in it, and rival calls meet it again at the next leader. Only then does the window close.
  */
-import { type Breakpoint, must } from '../../../runtime/base/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { clientHosts } from '../rig/clients.js';
-import { numberOfNode } from '../rig/own-cluster.js';
-import { committingAt } from '../workloads/commits.js';
-import { firstShards } from '../workloads/first-shards.js';
-import { holders, makeEveryCall, splitShard, splitsMax } from './operations.js';
-import { killed, stopped } from './process-faults.js';
-import type { ChaosScenario, Stage } from './stage.js';
+import { type Breakpoint, must } from '../../../runtime/base/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { clientHosts } from '../rig/clients.ts';
+import { numberOfNode } from '../rig/own-cluster.ts';
+import { committingAt } from '../workloads/commits.ts';
+import { firstShards } from '../workloads/first-shards.ts';
+import { holders, makeEveryCall, splitShard, splitsMax } from './operations.ts';
+import { killed, stopped } from './process-faults.ts';
+import type { ChaosScenario, Stage } from './stage.ts';
 
 const splitPoints: readonly Breakpoint[] = ['split: copied', 'split: closed', 'split: published'];
 const memberPoints: readonly Breakpoint[] = ['members: before promote', 'members: before remove'];

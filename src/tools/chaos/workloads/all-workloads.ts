@@ -1,36 +1,36 @@
 /** The workloads by name, and the store that they share. */
-import type { Themis } from '../../../api/database/index.js';
-import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import type { NodesClock } from '../../checker/index.js';
-import { collectionPrefixes, collections } from './collections.js';
-import { commitBeforeRivals, commitBehindPuts, commits, keepCommitting } from './commits.js';
-import { counterPrefix, counters, holdIncrement } from './counters.js';
-import { expiry } from './expiry.js';
-import type { KeyRecorder } from './key-recorder.js';
-import { leaseBeforeCommit, leases } from './leases.js';
-import { bank, lists, watch } from './lists-and-bank.js';
-import { meterPrefix, meters } from './meters.js';
-import { overwrites } from './overwrites.js';
-import { pages } from './pages.js';
-import { queue, queuePrefix } from './queue.js';
-import { recordedCommit, recordedKeys } from './recorded-keys.js';
-import { everyRead, everyWrite } from './register-calls.js';
+import type { Themis } from '../../../api/database/index.ts';
+import type { ProtocolName } from '../../../protocols/transaction/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import type { NodesClock } from '../../checker/index.ts';
+import { collectionPrefixes, collections } from './collections.ts';
+import { commitBeforeRivals, commitBehindPuts, commits, keepCommitting } from './commits.ts';
+import { counterPrefix, counters, holdIncrement } from './counters.ts';
+import { expiry } from './expiry.ts';
+import type { KeyRecorder } from './key-recorder.ts';
+import { leaseBeforeCommit, leases } from './leases.ts';
+import { bank, lists, watch } from './lists-and-bank.ts';
+import { meterPrefix, meters } from './meters.ts';
+import { overwrites } from './overwrites.ts';
+import { pages } from './pages.ts';
+import { queue, queuePrefix } from './queue.ts';
+import { recordedCommit, recordedKeys } from './recorded-keys.ts';
+import { everyRead, everyWrite } from './register-calls.ts';
 import {
   chooseWitnesses,
   getRegisters,
   keepCalling,
   registers,
   writeRegisters,
-} from './registers.js';
-import { sagas } from './sagas.js';
-import { scanAlone, scans } from './scans.js';
-import { fireVolley, shapes } from './shapes.js';
-import { skew } from './skew.js';
-import { snapshots } from './snapshots.js';
-import type { AimedCalls, Workload, WorkloadContext } from './workload.js';
-import type { WorkloadName } from './workload-names.js';
-import { writes } from './writes.js';
+} from './registers.ts';
+import { sagas } from './sagas.ts';
+import { scanAlone, scans } from './scans.ts';
+import { fireVolley, shapes } from './shapes.ts';
+import { skew } from './skew.ts';
+import { snapshots } from './snapshots.ts';
+import type { AimedCalls, Workload, WorkloadContext } from './workload.ts';
+import type { WorkloadName } from './workload-names.ts';
+import { writes } from './writes.ts';
 
 export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   writes,

@@ -6,8 +6,8 @@
  * to zero. An account whose balance is zero is deleted.
  */
 
-import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { codeOf, must } from '../../../runtime/base/index.js';
+import type { ProtocolName } from '../../../protocols/transaction/index.ts';
+import { codeOf, must } from '../../../runtime/base/index.ts';
 import {
   type FoundEntries,
   isAbort,
@@ -20,8 +20,8 @@ import {
   rangeOf,
   readOf,
   writesOf,
-} from '../../checker/index.js';
-import type { ClientRecord } from './observations.js';
+} from '../../checker/index.ts';
+import type { ClientRecord } from './observations.ts';
 import {
   type ReadDeps,
   readSomehow,
@@ -31,7 +31,7 @@ import {
   type WorkloadCommit,
   type WorkloadKeys,
   type WorkloadOperation,
-} from './reads.js';
+} from './reads.ts';
 
 export interface ApiClientDeps extends ReadDeps {
   readonly db: WorkloadKeys;

@@ -1,6 +1,6 @@
 /** A client process of a run: it follows orders, makes calls, and writes each record at once. */
 
-import { open, type Themis } from '../../../api/database/index.js';
+import { open, type Themis } from '../../../api/database/index.ts';
 import {
   appender,
   type FileSystem,
@@ -8,26 +8,26 @@ import {
   pause,
   seededRandom,
   type Timers,
-} from '../../../runtime/io/index.js';
+} from '../../../runtime/io/index.ts';
 import {
   type AimName,
   allAims,
   allWorkloads,
   placeIn,
   type WorkloadSettings,
-} from './all-workloads.js';
-import { KeyRecorder } from './key-recorder.js';
-import { watchLists } from './lists-and-bank.js';
-import { connectOfRelease } from './release-client.js';
-import { registerCounterSaga } from './sagas.js';
+} from './all-workloads.ts';
+import { KeyRecorder } from './key-recorder.ts';
+import { watchLists } from './lists-and-bank.ts';
+import { connectOfRelease } from './release-client.ts';
+import { registerCounterSaga } from './sagas.ts';
 import {
   type CallTiming,
   outcomeOfCall,
   type RecordSource,
   type WorkloadContext,
   type WorkloadWorker,
-} from './workload.js';
-import type { WorkloadName } from './workload-names.js';
+} from './workload.ts';
+import type { WorkloadName } from './workload-names.ts';
 
 export interface ClientJob extends WorkloadSettings {
   readonly endpoints: string | readonly string[];

@@ -3,14 +3,14 @@
  * must fit the history of the writes, each index must agree with the records, no two records may
  * share a unique field, and no two conditional writes may replace the same record.
  */
-import { quotedKey } from '../../../api/level/index.js';
-import { typed, UntypedCollection } from '../../../modules/collection/index.js';
-import { KiB, must } from '../../../runtime/base/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { findWrongKeys, type KeyEvent, writtenKeys } from '../../checker/index.js';
-import { drawBetween, drawExpiresMs, drawOne, drawValue } from './draws.js';
-import { KeyRecorder, keyChange, shortened, sightings, timedRead } from './key-recorder.js';
-import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.js';
+import { quotedKey } from '../../../api/level/index.ts';
+import { typed, UntypedCollection } from '../../../modules/collection/index.ts';
+import { KiB, must } from '../../../runtime/base/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { findWrongKeys, type KeyEvent, writtenKeys } from '../../checker/index.ts';
+import { drawBetween, drawExpiresMs, drawOne, drawValue } from './draws.ts';
+import { KeyRecorder, keyChange, shortened, sightings, timedRead } from './key-recorder.ts';
+import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.ts';
 
 interface ChaosItem {
   /** Unique for each write. */

@@ -4,20 +4,20 @@
  * taken effect once in all its shards or in none, and no put may be overwritten by a transaction
  * that missed it. Some transactions also read a key that nobody writes, in any shard.
  */
-import { Deferred, must } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { rangeOf } from '../../checker/index.js';
-import { drawFillers, drawShards } from './draws.js';
-import { firstShards, keyInShard } from './first-shards.js';
-import { shuffled, type WorkloadWrite } from './reads.js';
+import { Deferred, must } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import { drawFillers, drawShards } from './draws.ts';
+import { firstShards, keyInShard } from './first-shards.ts';
+import { shuffled, type WorkloadWrite } from './reads.ts';
 import {
   type AimedCalls,
   type TimedCall,
   timed,
   type Workload,
   type WorkloadWorker,
-} from './workload.js';
+} from './workload.ts';
 
 type TimedOutcome = TimedCall<unknown>['kind'];
 

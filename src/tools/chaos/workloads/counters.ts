@@ -4,9 +4,9 @@
  * a call of unknown outcome excuses little. Some increments run in transactions over several
  * shards, whose locks the others meet. A counter must keep the expiry of its first increment.
  */
-import type { Themis } from '../../../api/database/index.js';
-import { machineMs, type RandomStream } from '../../../runtime/io/index.js';
-import { type AimedCalls, type TimedCall, timed, type Workload } from './workload.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { machineMs, type RandomStream } from '../../../runtime/io/index.ts';
+import { type AimedCalls, type TimedCall, timed, type Workload } from './workload.ts';
 
 /** Recorded before the call, as `unknown`, and again with its outcome. */
 export interface CounterEntry {

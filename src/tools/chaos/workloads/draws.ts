@@ -1,10 +1,10 @@
 /** Random sizes, counts, shards and TTLs. Each order of magnitude is equally likely. */
-import { KiB, must } from '../../../runtime/base/index.js';
-import { machineMs, type RandomStream } from '../../../runtime/io/index.js';
-import type { Lifetime } from '../../../store/writes/index.js';
-import { firstShards, keyInShard } from './first-shards.js';
-import { shuffled, type WorkloadWrite } from './reads.js';
-import type { WorkloadWorker } from './workload.js';
+import { KiB, must } from '../../../runtime/base/index.ts';
+import { machineMs, type RandomStream } from '../../../runtime/io/index.ts';
+import type { Lifetime } from '../../../store/writes/index.ts';
+import { firstShards, keyInShard } from './first-shards.ts';
+import { shuffled, type WorkloadWrite } from './reads.ts';
+import type { WorkloadWorker } from './workload.ts';
 
 type DrawingWorker = Pick<WorkloadWorker<never>, 'random' | 'nodesClock' | 'name'>;
 

@@ -2,12 +2,12 @@
  * Puts values that expire, acts on each before its time, and reads it in every way afterwards. A
  * value must be there until its time and gone from then on, unless a plain put has replaced it.
  */
-import { must } from '../../../runtime/base/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { rangeOf } from '../../checker/index.js';
-import { drawBetween, drawnBytesMax, drawValue } from './draws.js';
-import { shortened } from './key-recorder.js';
-import { timed, type Workload, type WorkloadWorker } from './workload.js';
+import { must } from '../../../runtime/base/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import { drawBetween, drawnBytesMax, drawValue } from './draws.ts';
+import { shortened } from './key-recorder.ts';
+import { timed, type Workload, type WorkloadWorker } from './workload.ts';
 
 interface ExpiryEntry {
   readonly story: keyof typeof stories;

@@ -1,6 +1,6 @@
 /** The shards with which the cluster of a run begins, and which of them has a key. */
-import { SlotMap, slotOf } from '../../../protocols/metadata/index.js';
-import { portableKernel } from '../../../runtime/kernel/index.js';
+import { SlotMap, slotOf } from '../../../protocols/metadata/index.ts';
+import { portableKernel } from '../../../runtime/kernel/index.ts';
 
 /** Enough for a transaction to write three or more shards, as three-phase commit requires. */
 export const firstShards: readonly number[] = [1, 2, 3, 4];

@@ -1,8 +1,8 @@
 /** Records writes and reads of keys as the events that `findWrongKeys` judges. */
 import { crc32 } from 'node:zlib';
-import { codeOf } from '../../../runtime/base/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import type { Lifetime } from '../../../store/writes/index.js';
+import { codeOf } from '../../../runtime/base/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import type { Lifetime } from '../../../store/writes/index.ts';
 import {
   isAbort,
   type KeyChange,
@@ -10,7 +10,7 @@ import {
   type KeyExpiry,
   type KeySighting,
   type KeysRead,
-} from '../../checker/index.js';
+} from '../../checker/index.ts';
 
 /** Begins a run of a callback. The result records the run's changes, before their commit. */
 type BeginRun = () => (changes: readonly KeyChange[]) => void;

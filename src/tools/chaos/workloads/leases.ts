@@ -2,21 +2,21 @@
  * Clients compete for one lease and write under it, ignoring its abort signal. Checks that tokens
  * increase, that no two signals are live at once, and that no holder writes after the next holder.
  */
-import type { Fence, Lease } from '../../../protocols/leases/index.js';
-import { commitProtocols, type ProtocolName } from '../../../protocols/transaction/index.js';
-import { Deferred } from '../../../runtime/base/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { rangeOf } from '../../checker/index.js';
-import { drawBetween, drawFillers, drawnBytesMax, drawValue } from './draws.js';
-import { firstShardOf, firstShards, keyInShard } from './first-shards.js';
-import { shuffled } from './reads.js';
+import type { Fence, Lease } from '../../../protocols/leases/index.ts';
+import { commitProtocols, type ProtocolName } from '../../../protocols/transaction/index.ts';
+import { Deferred } from '../../../runtime/base/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import { drawBetween, drawFillers, drawnBytesMax, drawValue } from './draws.ts';
+import { firstShardOf, firstShards, keyInShard } from './first-shards.ts';
+import { shuffled } from './reads.ts';
 import {
   type AimedCalls,
   type TimedCall,
   timed,
   type Workload,
   type WorkloadWorker,
-} from './workload.js';
+} from './workload.ts';
 
 export type LeaseEntry = { readonly token: number } & (
   | { readonly kind: 'granted'; readonly askedMs: number; readonly atMs: number }

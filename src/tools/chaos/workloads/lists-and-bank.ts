@@ -1,21 +1,21 @@
 /** List-append and the bank of api-client.ts, and a watch of the lists, as workloads. */
-import { machineMs, seededRandom } from '../../../runtime/io/index.js';
+import { machineMs, seededRandom } from '../../../runtime/io/index.ts';
 import {
   type Anomaly,
   allLists,
   findWatchAnomalies,
   forbiddenOf,
   type WatchedChange,
-} from '../../checker/index.js';
-import { ApiClient } from './api-client.js';
-import { type ClientRecord, callsOf, isolationOf, judge } from './observations.js';
+} from '../../checker/index.ts';
+import { ApiClient } from './api-client.ts';
+import { type ClientRecord, callsOf, isolationOf, judge } from './observations.ts';
 import type {
   CallFault,
   Workload,
   WorkloadContext,
   WorkloadEnding,
   WorkloadWorker,
-} from './workload.js';
+} from './workload.ts';
 
 export interface WatchedCommit {
   readonly position: string;

@@ -3,11 +3,11 @@
  * with a limit. Some calls repeat an event. Both counters must always equal the number of
  * stored events, also in a refusal, and each refusal must have its reason.
  */
-import type { Themis } from '../../../api/database/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { type CounterClient, findWrongSums } from './counters.js';
-import { type TimedCall, timed, type Workload } from './workload.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { isThemisError } from '../../../runtime/base/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { type CounterClient, findWrongSums } from './counters.ts';
+import { type TimedCall, timed, type Workload } from './workload.ts';
 
 interface MeteredEvent {
   /** The prefix of the meter's keys. */

@@ -1,13 +1,13 @@
 /** The records of clients (api-client.ts) and of watches, as plain JSON, and the verdict on them. */
 
-import type { ProtocolName } from '../../../protocols/transaction/index.js';
+import type { ProtocolName } from '../../../protocols/transaction/index.ts';
 import {
   type Anomaly,
   anomaly,
   type CheckedIsolation,
   findAnomalies,
   type RecordedTransaction,
-} from '../../checker/index.js';
+} from '../../checker/index.ts';
 
 /** A later record with the same `process` and `id` replaces this one. */
 interface ListCall extends Omit<RecordedTransaction, 'returnedAt'> {

@@ -2,10 +2,10 @@
  * Each client overwrites a few keys of one shard, with large values and with enough bytes for
  * compactions. Its watch must show no put twice, and its snapshots must keep their values.
  */
-import { KiB, MiB } from '../../../runtime/base/index.js';
-import { seededRandom } from '../../../runtime/io/index.js';
-import { rangeOf } from '../../checker/index.js';
-import { timed, type Workload, type WorkloadWorker } from './workload.js';
+import { KiB, MiB } from '../../../runtime/base/index.ts';
+import { seededRandom } from '../../../runtime/io/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import { timed, type Workload, type WorkloadWorker } from './workload.ts';
 
 type OverwriteEntry = { readonly what: keyof typeof needs } | { readonly violation: string };
 

@@ -9,7 +9,7 @@ import {
   type KeyEvent,
   type KeySighting,
   type KeysRead,
-} from '../../checker/index.js';
+} from '../../checker/index.ts';
 
 export interface RankedItem {
   readonly period: number;

@@ -2,11 +2,11 @@
  * Clients move records within an index, and page through that index without a snapshot. Each page
  * must show one point in time between its call and its answer, and begin at its cursor.
  */
-import { typed } from '../../../modules/collection/index.js';
-import { must } from '../../../runtime/base/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
-import { drawBetween } from './draws.js';
-import { KeyRecorder } from './key-recorder.js';
+import { typed } from '../../../modules/collection/index.ts';
+import { must } from '../../../runtime/base/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { drawBetween } from './draws.ts';
+import { KeyRecorder } from './key-recorder.ts';
 import {
   allRanks,
   findMalformedPages,
@@ -16,9 +16,9 @@ import {
   type RankedItem,
   rankChanges,
   ranksOfGroup,
-} from './page-history.js';
-import { shuffled } from './reads.js';
-import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.js';
+} from './page-history.ts';
+import { shuffled } from './reads.ts';
+import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.ts';
 
 type RankedItems = Awaited<ReturnType<typeof openRanked>>;
 

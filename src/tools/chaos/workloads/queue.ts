@@ -2,11 +2,11 @@
  * Clients add jobs to one queue in transactions, and run queue workers that compete for them. At
  * the end the judge empties the queue, and job-history.ts judges the runs of each job.
  */
-import { openQueue, type Queue, type QueueJob } from '../../../modules/queue/index.js';
-import { KiB, ThemisError } from '../../../runtime/base/index.js';
-import { machineMs, nodeClock } from '../../../runtime/io/index.js';
-import { rangeOf } from '../../checker/index.js';
-import { drawBetween, drawOne, drawValue } from './draws.js';
+import { openQueue, type Queue, type QueueJob } from '../../../modules/queue/index.ts';
+import { KiB, ThemisError } from '../../../runtime/base/index.ts';
+import { machineMs, nodeClock } from '../../../runtime/io/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import { drawBetween, drawOne, drawValue } from './draws.ts';
 import {
   findInJobEnds,
   findInJobRuns,
@@ -14,9 +14,9 @@ import {
   type JobFate,
   jobPolicy,
   type PlannedJob,
-} from './job-history.js';
-import { shortened } from './key-recorder.js';
-import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.js';
+} from './job-history.ts';
+import { shortened } from './key-recorder.ts';
+import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.ts';
 
 interface ChaosJobData {
   readonly fate: JobFate;

@@ -1,11 +1,11 @@
 /** Every way in which the public API reads several keys atomically. */
 
 import type { AbstractIteratorOptions, AbstractSnapshot } from 'abstract-level';
-import type { Themis, Transaction, Watch, WatchOptions } from '../../../api/database/index.js';
-import type { Fence } from '../../../protocols/leases/index.js';
-import type { RandomStream } from '../../../runtime/io/index.js';
-import type { Lifetime } from '../../../store/writes/index.js';
-import type { FoundEntries, ListWrite, PrefixRange } from '../../checker/index.js';
+import type { Themis, Transaction, Watch, WatchOptions } from '../../../api/database/index.ts';
+import type { Fence } from '../../../protocols/leases/index.ts';
+import type { RandomStream } from '../../../runtime/io/index.ts';
+import type { Lifetime } from '../../../store/writes/index.ts';
+import type { FoundEntries, ListWrite, PrefixRange } from '../../checker/index.ts';
 
 export type WorkloadWrite = ListWrite & Lifetime;
 

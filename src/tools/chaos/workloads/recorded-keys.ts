@@ -1,11 +1,11 @@
 /** The keys of a run behind a recorder, so that the history has every write of every workload. */
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Themis, Transaction, TransactionOptions } from '../../../api/database/index.js';
-import type { Lifetime } from '../../../store/writes/index.js';
-import type { KeyChange } from '../../checker/index.js';
-import { type KeyRecorder, keyChange, shortened } from './key-recorder.js';
-import type { WorkloadCommit, WorkloadKeys, WorkloadWrite } from './reads.js';
+import type { Themis, Transaction, TransactionOptions } from '../../../api/database/index.ts';
+import type { Lifetime } from '../../../store/writes/index.ts';
+import type { KeyChange } from '../../checker/index.ts';
+import { type KeyRecorder, keyChange, shortened } from './key-recorder.ts';
+import type { WorkloadCommit, WorkloadKeys, WorkloadWrite } from './reads.ts';
 
 type RecordingCall = <T>(changes: readonly KeyChange[], call: () => Promise<T>) => Promise<T>;
 

@@ -1,10 +1,10 @@
 /** Each kind of read and write of the public API, as an operation on one register. */
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { codeOf, must } from '../../../runtime/base/index.js';
-import { type KeyValueInput, type KeyValueOutput, rangeOf } from '../../checker/index.js';
-import { storeReads } from './reads.js';
-import type { WorkloadWorker } from './workload.js';
+import { codeOf, must } from '../../../runtime/base/index.ts';
+import { type KeyValueInput, type KeyValueOutput, rangeOf } from '../../checker/index.ts';
+import { storeReads } from './reads.ts';
+import type { WorkloadWorker } from './workload.ts';
 
 type CallingWorker = Pick<WorkloadWorker<never>, 'keys' | 'commit' | 'protocol' | 'random'>;
 export type RegisterCall = readonly [input: KeyValueInput, perform: () => Promise<KeyValueOutput>];

@@ -1,7 +1,7 @@
 /** Gets, puts, deletes and compare-and-sets of a few keys. Their history must be linearizable. */
-import { inParallel, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { machineMs } from '../../../runtime/io/index.js';
+import { inParallel, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { machineMs } from '../../../runtime/io/index.ts';
 import {
   checkLinearizability,
   type HistoryEvent,
@@ -9,10 +9,10 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
   mergedOperationsOf,
-} from '../../checker/index.js';
-import { firstShards } from './first-shards.js';
-import { type everyWrite, plainCalls, type RegisterCall } from './register-calls.js';
-import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.js';
+} from '../../checker/index.ts';
+import { firstShards } from './first-shards.ts';
+import { type everyWrite, plainCalls, type RegisterCall } from './register-calls.ts';
+import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.ts';
 
 type RegisterEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
 

@@ -3,11 +3,11 @@
  * end, even if its client is killed, with all counters at 1 or all at 0, matching its outcome.
  */
 
-import type { Transaction } from '../../../api/database/index.js';
-import type { SagaContext } from '../../../protocols/saga/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { rangeOf } from '../../checker/index.js';
-import { timed, type Workload, type WorkloadContext } from './workload.js';
+import type { Transaction } from '../../../api/database/index.ts';
+import type { SagaContext } from '../../../protocols/saga/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import { timed, type Workload, type WorkloadContext } from './workload.ts';
 
 interface SagaEntry {
   readonly id: string;

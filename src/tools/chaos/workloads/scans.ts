@@ -4,10 +4,10 @@
  * tables. The range has no other writer, so each scan has one right answer.
  */
 import type { AbstractIteratorOptions } from 'abstract-level';
-import { type PrefixRange, rangeOf } from '../../checker/index.js';
-import { drawOne } from './draws.js';
-import { shuffled, type WorkloadWrite } from './reads.js';
-import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.js';
+import { type PrefixRange, rangeOf } from '../../checker/index.ts';
+import { drawOne } from './draws.ts';
+import { shuffled, type WorkloadWrite } from './reads.ts';
+import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.ts';
 
 export interface ScanEntry {
   readonly prefix: string;

@@ -3,10 +3,10 @@
  * values and their TTLs are random. A read follows each write. The check `keys` judges both.
  */
 import { Readable } from 'node:stream';
-import { KiB } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { within } from '../../../runtime/io/index.js';
-import { rangeOf } from '../../checker/index.js';
+import { KiB } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { within } from '../../../runtime/io/index.ts';
+import { rangeOf } from '../../checker/index.ts';
 import {
   drawBetween,
   drawExpiresMs,
@@ -16,11 +16,11 @@ import {
   drawShards,
   drawValue,
   noiseText,
-} from './draws.js';
-import { firstShardOf } from './first-shards.js';
-import { sightings } from './key-recorder.js';
-import { storeReads, type WantedKeys, type WorkloadWrite } from './reads.js';
-import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.js';
+} from './draws.ts';
+import { firstShardOf } from './first-shards.ts';
+import { sightings } from './key-recorder.ts';
+import { storeReads, type WantedKeys, type WorkloadWrite } from './reads.ts';
+import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.ts';
 
 /** An acknowledged write. */
 export interface WriteShape {

@@ -3,12 +3,12 @@
  * of the other, which lies in another shard. Neither commits before both have read. So one must run
  * again, and find the key of the other.
  */
-import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { Deferred, must } from '../../../runtime/base/index.js';
-import { rangeOf } from '../../checker/index.js';
-import { firstShards, keyInShard } from './first-shards.js';
-import { readSomehow, shuffled, type WantedKeys } from './reads.js';
-import { timed, type Workload, type WorkloadWorker } from './workload.js';
+import type { ProtocolName } from '../../../protocols/transaction/index.ts';
+import { Deferred, must } from '../../../runtime/base/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import { firstShards, keyInShard } from './first-shards.ts';
+import { readSomehow, shuffled, type WantedKeys } from './reads.ts';
+import { timed, type Workload, type WorkloadWorker } from './workload.ts';
 
 export interface SkewEntry {
   readonly pair: string;

@@ -3,11 +3,11 @@
  * snapshot has begun. The snapshot and the watch together must show each write of a key once.
  */
 
-import { harmless } from '../../../runtime/base/index.js';
-import { within } from '../../../runtime/io/index.js';
-import { type ListWrite, rangeOf } from '../../checker/index.js';
-import { drawFillers } from './draws.js';
-import { timed, type Workload, type WorkloadWorker } from './workload.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { within } from '../../../runtime/io/index.ts';
+import { type ListWrite, rangeOf } from '../../checker/index.ts';
+import { drawFillers } from './draws.ts';
+import { timed, type Workload, type WorkloadWorker } from './workload.ts';
 
 interface WatchSinceEntry {
   readonly prefix: string;

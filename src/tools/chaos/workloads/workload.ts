@@ -1,13 +1,13 @@
 /** The contract of a workload: its part in a client process, and its verdict on the records. */
 
-import type { Themis } from '../../../api/database/index.js';
-import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { codeOf, errorCodes, isErrorCode, messageOf } from '../../../runtime/base/index.js';
-import { machineMs, type RandomStream, type Timers } from '../../../runtime/io/index.js';
-import { isAbort, type NodesClock } from '../../checker/index.js';
-import type { KeyRecorder } from './key-recorder.js';
-import type { WorkloadCommit, WorkloadKeys } from './reads.js';
-import type { WorkloadName } from './workload-names.js';
+import type { Themis } from '../../../api/database/index.ts';
+import type { ProtocolName } from '../../../protocols/transaction/index.ts';
+import { codeOf, errorCodes, isErrorCode, messageOf } from '../../../runtime/base/index.ts';
+import { machineMs, type RandomStream, type Timers } from '../../../runtime/io/index.ts';
+import { isAbort, type NodesClock } from '../../checker/index.ts';
+import type { KeyRecorder } from './key-recorder.ts';
+import type { WorkloadCommit, WorkloadKeys } from './reads.ts';
+import type { WorkloadName } from './workload-names.ts';
 
 /** `calls` holds a CallTiming for each call of every workload, and `keys` their KeyEvents. */
 export type RecordSource = WorkloadName | 'calls' | 'keys';

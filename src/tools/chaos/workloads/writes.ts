@@ -1,9 +1,9 @@
 /** Puts of new keys. At the end, every acknowledged put must exist, and no refused put. */
 
-import { machineMs } from '../../../runtime/io/index.js';
-import { rangeOf } from '../../checker/index.js';
-import type { WorkloadKeys } from './reads.js';
-import { timed, type Workload } from './workload.js';
+import { machineMs } from '../../../runtime/io/index.ts';
+import { rangeOf } from '../../checker/index.ts';
+import type { WorkloadKeys } from './reads.ts';
+import { timed, type Workload } from './workload.ts';
 
 export interface WriteEntry {
   readonly key: string;

@@ -1,5 +1,5 @@
 /** Distinguishes failures without effect from failures of unknown outcome. */
-import { errorCodes, isThemisError } from '../../../runtime/base/index.js';
+import { errorCodes, isThemisError } from '../../../runtime/base/index.ts';
 
 /** Whether the error promises that nothing was written. */
 export function isAbort(error: unknown): boolean {

@@ -1,5 +1,5 @@
 /** Names of anomalies, as in Adya's thesis and Jepsen's Elle. */
-import { describeTransaction, type RecordedTransaction } from './transactions.js';
+import { describeTransaction, type RecordedTransaction } from './transactions.ts';
 
 /**
  * A dependency cycle, named by its edges: only write-write (G0), also write-read (G1c), one

@@ -3,12 +3,12 @@
  * is an anomaly. Linear in the length of the history.
  */
 
-import { must } from '../../../runtime/base/index.js';
-import { type Anomaly, type AnomalyName, anomaly } from './anomaly.js';
-import { findCycles } from './cycles.js';
-import { dependenciesOf } from './dependencies.js';
-import { keyHistoriesOf, type ListHistory, type ListRead } from './key-history.js';
-import type { RecordedTransaction } from './transactions.js';
+import { must } from '../../../runtime/base/index.ts';
+import { type Anomaly, type AnomalyName, anomaly } from './anomaly.ts';
+import { findCycles } from './cycles.ts';
+import { dependenciesOf } from './dependencies.ts';
+import { keyHistoriesOf, type ListHistory, type ListRead } from './key-history.ts';
+import type { RecordedTransaction } from './transactions.ts';
 
 export function findAnomalies(transactions: readonly RecordedTransaction[]): Anomaly[] {
   const anomalies: Anomaly[] = [];

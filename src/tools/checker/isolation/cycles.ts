@@ -2,11 +2,11 @@
  * Finds dependency cycles, and reports the worst in each knot (strongly connected component). One
  * pass finds the knots and only they are searched, so a history without cycles is cheap.
  */
-import { must } from '../../../runtime/base/index.js';
-import type { Anomaly, CycleName } from './anomaly.js';
-import { edgeKinds } from './dependencies.js';
-import { type Edge, Graph } from './graph.js';
-import { describeTransaction, type RecordedTransaction } from './transactions.js';
+import { must } from '../../../runtime/base/index.ts';
+import type { Anomaly, CycleName } from './anomaly.ts';
+import { edgeKinds } from './dependencies.ts';
+import { type Edge, Graph } from './graph.ts';
+import { describeTransaction, type RecordedTransaction } from './transactions.ts';
 
 const { ww, wr, rw, process, realtime } = edgeKinds;
 const allKinds = ww | wr | rw | process | realtime;

@@ -3,9 +3,9 @@
  * responses and later invocations. With these points, real-time order needs a linear number of
  * edges instead of one per pair of transactions.
  */
-import { Graph } from './graph.js';
-import type { ListHistory, ListRead } from './key-history.js';
-import type { RecordedTransaction } from './transactions.js';
+import { Graph } from './graph.ts';
+import type { ListHistory, ListRead } from './key-history.ts';
+import type { RecordedTransaction } from './transactions.ts';
 
 export const edgeKinds = {
   /** The source wrote the version that the target overwrote. */

@@ -2,7 +2,7 @@
  * A graph with kinds of edges: its strongly connected components (Tarjan's algorithm without
  * recursion) and shortest paths. Linear in nodes and edges.
  */
-import { must } from '../../../runtime/base/index.js';
+import { must } from '../../../runtime/base/index.ts';
 
 export interface Edge {
   readonly from: number;

@@ -2,8 +2,8 @@
  * The history of one key: which transaction appended each value, and which lists were read. The
  * longest list is the order of the versions; every other one must be a prefix of it.
  */
-import { assert, must } from '../../../runtime/base/index.js';
-import type { ListSteps, RecordedTransaction } from './transactions.js';
+import { assert, must } from '../../../runtime/base/index.ts';
+import type { ListSteps, RecordedTransaction } from './transactions.ts';
 
 export interface ListWriter {
   readonly transaction: number;

@@ -5,7 +5,7 @@
  * All clients use the lists of one generation, then those of the next: lists stay short, and their
  * keys fall into other shards.
  */
-import type { ListStep } from './transactions.js';
+import type { ListStep } from './transactions.ts';
 
 export interface PrefixRange {
   readonly gte: string;

@@ -1,8 +1,8 @@
 /** Checks that a watch of all lists showed every committed version of each, once and in order. */
-import { type Anomaly, anomaly } from './anomaly.js';
-import { keyHistoriesOf, type ListHistory } from './key-history.js';
-import { keysOf, listOfKey, parseList } from './stored-lists.js';
-import type { RecordedTransaction } from './transactions.js';
+import { type Anomaly, anomaly } from './anomaly.ts';
+import { keyHistoriesOf, type ListHistory } from './key-history.ts';
+import { keysOf, listOfKey, parseList } from './stored-lists.ts';
+import type { RecordedTransaction } from './transactions.ts';
 
 /** A null value is a deletion. */
 export type WatchedChange = readonly [key: string, value: string | null];

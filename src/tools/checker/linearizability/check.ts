@@ -2,7 +2,7 @@
  * Is a history linearizable? Each key is searched on its own. A search that reaches a limit is
  * unknown, never a pass.
  */
-import { assert } from '../../../runtime/base/index.js';
+import { assert } from '../../../runtime/base/index.ts';
 import {
   describe,
   isObservation,
@@ -11,8 +11,8 @@ import {
   refused,
   shown,
   step,
-} from './key-value-model.js';
-import { search } from './search.js';
+} from './key-value-model.ts';
+import { search } from './search.ts';
 
 export type LinearizabilityVerdict =
   | {

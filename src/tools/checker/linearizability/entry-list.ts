@@ -5,7 +5,7 @@
  *
  * Entry 0 heads the answered list; the entry after the last return heads the open list.
  */
-import type { KeyValueOperation } from './key-value-model.js';
+import type { KeyValueOperation } from './key-value-model.ts';
 
 export class EntryList {
   readonly answered: readonly KeyValueOperation[];

@@ -2,8 +2,8 @@
  * Records the operations of clients as they run. Each client is a process with one operation at a
  * time; after an unknown outcome it continues under a new process number.
  */
-import { assert, must } from '../../../runtime/base/index.js';
-import type { HistoryEvent } from './history.js';
+import { assert, must } from '../../../runtime/base/index.ts';
+import type { HistoryEvent } from './history.ts';
 
 export class HistoryRecorder<Input, Output> {
   readonly #nanoseconds: () => number;

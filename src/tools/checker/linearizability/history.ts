@@ -2,7 +2,7 @@
  * The calls and results of clients, in the order of real time. The recorder stores a list of
  * events; an operation is its invocation joined with its completion, if it has one.
  */
-import { assert, must } from '../../../runtime/base/index.js';
+import { assert, must } from '../../../runtime/base/index.ts';
 
 interface EventOrigin {
   readonly process: number;

@@ -7,15 +7,15 @@
  * is equivalent to never taking effect. Read-only operations are placed as soon as they fit,
  * without backtracking: if any valid order exists from here, one exists that begins with them.
  */
-import { BitSet, type BitSetCopy } from './bit-set.js';
-import { EntryList } from './entry-list.js';
+import { BitSet, type BitSetCopy } from './bit-set.ts';
+import { EntryList } from './entry-list.ts';
 import {
   isObservation,
   type KeyValue,
   type KeyValueOperation,
   refused,
   step,
-} from './key-value-model.js';
+} from './key-value-model.ts';
 
 export interface SearchResult {
   readonly kind: 'found' | 'impossible' | 'given-up';

@@ -1,11 +1,11 @@
 /** The commands `themis archive ...`, and the flags that `themis restore` has for archives. */
 
-import type { Command, CommandArgument } from '../common/command.js';
-import { command } from '../common/define-command.js';
-import { engineFlags } from '../common/engine-flags.js';
-import { exitCodes } from '../common/exit-codes.js';
-import type { Flag } from '../common/flag.js';
-import { keyEncodingFlag } from '../common/shared-flags.js';
+import type { Command, CommandArgument } from '../common/command.ts';
+import { command } from '../common/define-command.ts';
+import { engineFlags } from '../common/engine-flags.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import type { Flag } from '../common/flag.ts';
+import { keyEncodingFlag } from '../common/shared-flags.ts';
 
 const branchFlag: Flag = {
   key: 'branch',
@@ -48,7 +48,7 @@ const shared = {
   exits: [exitCodes.unhealthy],
 };
 
-const status = command('archive status', async () => (await import('./run.js')).status, {
+const status = command('archive status', async () => (await import('./run.ts')).status, {
   ...shared,
   flags: [
     ...shared.flags,
@@ -70,7 +70,7 @@ const status = command('archive status', async () => (await import('./run.js')).
   ],
 });
 
-const verify = command('archive verify', async () => (await import('./run.js')).verify, {
+const verify = command('archive verify', async () => (await import('./run.ts')).verify, {
   ...shared,
   summary: 'rehearse restores from an archive',
   about:

@@ -5,23 +5,23 @@ import {
   restoreFrom,
   storeOf,
   type Themis,
-} from '../../../api/database/index.js';
-import { spanFrom } from '../../../api/level/index.js';
+} from '../../../api/database/index.ts';
+import { spanFrom } from '../../../api/level/index.ts';
 import {
   placeOf,
   prefixOfApplication,
   readDefinitions,
-} from '../../../modules/collection/index.js';
+} from '../../../modules/collection/index.ts';
 import {
   countText,
   Deferred,
   type KeyRange,
   ThemisError,
   usageError,
-} from '../../../runtime/base/index.js';
-import { isUrl } from '../../../runtime/config/index.js';
-import { pause } from '../../../runtime/io/index.js';
-import { userRange } from '../../../storage/state/index.js';
+} from '../../../runtime/base/index.ts';
+import { isUrl } from '../../../runtime/config/index.ts';
+import { pause } from '../../../runtime/io/index.ts';
+import { userRange } from '../../../storage/state/index.ts';
 import {
   type BackupReport,
   descriptorName,
@@ -32,11 +32,11 @@ import {
   restorePointAt,
   sourceOfStore,
   timeText,
-} from '../../../store/backup/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { keyOf } from '../common/key-argument.js';
-import { endpointsOf } from '../common/with-store.js';
-import { withArchive } from './run.js';
+} from '../../../store/backup/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { keyOf } from '../common/key-argument.ts';
+import { endpointsOf } from '../common/with-store.ts';
+import { withArchive } from './run.ts';
 
 /** Also true for an archive that lost its descriptor, or if archive-only flags are given. */
 export function isArchiveRestore(context: CommandContext): boolean {

@@ -1,7 +1,7 @@
 /** themis archive status and verify. */
-import { plural, usageError } from '../../../runtime/base/index.js';
-import { isUrl } from '../../../runtime/config/index.js';
-import { keepProcessAlive } from '../../../runtime/io/index.js';
+import { plural, usageError } from '../../../runtime/base/index.ts';
+import { isUrl } from '../../../runtime/config/index.ts';
+import { keepProcessAlive } from '../../../runtime/io/index.ts';
 import {
   type ArchiveObjects,
   afterSilence,
@@ -16,12 +16,12 @@ import {
   type TimeSpan,
   timeText,
   wholeTimes,
-} from '../../../store/backup/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { startProgress } from '../text/progress.js';
-import { type Pair, renderPairs } from '../text/table.js';
-import { ageMsOf, durationText } from '../text/units-text.js';
+} from '../../../store/backup/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { startProgress } from '../text/progress.ts';
+import { type Pair, renderPairs } from '../text/table.ts';
+import { ageMsOf, durationText } from '../text/units-text.ts';
 
 /** Opens the archive that the command names. */
 export async function withArchive<T>(

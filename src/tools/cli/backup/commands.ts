@@ -1,9 +1,9 @@
 /** `themis backup`, `restore`, `export` and `import` as data. */
-import { archiveRestoreFlags } from '../archive/commands.js';
-import type { Command, CommandArgument } from '../common/command.js';
-import { dataCommand, storeCommand } from '../common/define-command.js';
-import type { Flag } from '../common/flag.js';
-import { keyEncodingFlag, rangeFlags } from '../common/shared-flags.js';
+import { archiveRestoreFlags } from '../archive/commands.ts';
+import type { Command, CommandArgument } from '../common/command.ts';
+import { dataCommand, storeCommand } from '../common/define-command.ts';
+import type { Flag } from '../common/flag.ts';
+import { keyEncodingFlag, rangeFlags } from '../common/shared-flags.ts';
 
 const rate: Flag = {
   key: 'bytesPerSecond',
@@ -26,7 +26,7 @@ const resume: Flag = {
 
 const backupArgument: CommandArgument = { name: 'backup', description: 'the folder of the backup' };
 
-const backup = storeCommand('backup', async () => (await import('./run.js')).backup, {
+const backup = storeCommand('backup', async () => (await import('./run.ts')).backup, {
   summary: 'copy a store as it is at one point in time',
   about:
     'Copies a store into a folder that is a store itself, and reads the copy again before it ' +
@@ -41,7 +41,7 @@ const backup = storeCommand('backup', async () => (await import('./run.js')).bac
   ],
 });
 
-const restore = storeCommand('restore', async () => (await import('./restore.js')).run, {
+const restore = storeCommand('restore', async () => (await import('./restore.ts')).run, {
   summary: 'make a store from a backup or an archive, or fill a cluster',
   about:
     'Reads the whole backup and checks it, then makes a store from it in a new or empty folder. ' +
@@ -62,7 +62,7 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
   ],
 });
 
-const exportEntries = dataCommand('export', async () => (await import('./export.js')).run, {
+const exportEntries = dataCommand('export', async () => (await import('./export.ts')).run, {
   summary: 'write entries as JSON lines',
   about:
     'Writes all entries, or a range of them, as they are at one point in time: one JSON object a ' +
@@ -78,7 +78,7 @@ const exportEntries = dataCommand('export', async () => (await import('./export.
   ],
 });
 
-const importEntries = dataCommand('import', async () => (await import('./import.js')).run, {
+const importEntries = dataCommand('import', async () => (await import('./import.ts')).run, {
   summary: 'store entries from JSON lines',
   about:
     'Stores what themis export wrote, or lines of your own: {"key": "a", "value": "b"}. A value ' +

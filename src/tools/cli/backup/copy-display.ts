@@ -4,12 +4,12 @@
  *
  *   Restore, 20 s: Copying: 410,000 of 900,000 entries, 391 MiB, about 24 s left in this phase
  */
-import { countText, TimeLeft } from '../../../runtime/base/index.js';
-import type { Timing } from '../../../runtime/io/index.js';
-import type { BackupProgress } from '../../../store/backup/index.js';
-import { startLoggedProgress } from '../text/progress.js';
-import type { Terminal } from '../text/terminal.js';
-import { bytesText } from '../text/units-text.js';
+import { countText, TimeLeft } from '../../../runtime/base/index.ts';
+import type { Timing } from '../../../runtime/io/index.ts';
+import type { BackupProgress } from '../../../store/backup/index.ts';
+import { startLoggedProgress } from '../text/progress.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { bytesText } from '../text/units-text.ts';
 
 const phases = { check: 'Checking', copy: 'Copying', verify: 'Verifying' } as const;
 

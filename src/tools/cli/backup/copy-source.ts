@@ -1,15 +1,15 @@
 /** The source of `backup` and `export`, and the handling of its lost large values and ranges. */
 
-import { escapedLine, isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { lostRangesOf } from '../../../storage/state/index.js';
+import { escapedLine, isThemisError, ThemisError } from '../../../runtime/base/index.ts';
+import { lostRangesOf } from '../../../storage/state/index.ts';
 import {
   type BackupOptions,
   type LostKeyRange,
   lostRangeText,
-} from '../../../store/backup/index.js';
-import { decisionAt, inspectFolder } from '../../../store/core/index.js';
-import type { CommandContext } from '../common/command.js';
-import { endpointsOf, storeFolder } from '../common/with-store.js';
+} from '../../../store/backup/index.ts';
+import { decisionAt, inspectFolder } from '../../../store/core/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { endpointsOf, storeFolder } from '../common/with-store.ts';
 
 /** The folder of `--dir` if it belongs to a node, with a warning to the user; otherwise null. */
 export function stoppedNodeOf(context: CommandContext): string | null {

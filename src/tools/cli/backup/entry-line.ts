@@ -11,9 +11,9 @@
  * Lines that people write need neither the first nor the last, and may have any JSON as a value.
  */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf, messageOf, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { checkUserKey } from '../../../storage/state/index.js';
-import { checkKey, isTime } from '../../../store/writes/index.js';
+import { bufferOf, messageOf, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { checkUserKey } from '../../../storage/state/index.ts';
+import { checkKey, isTime } from '../../../store/writes/index.ts';
 
 export const exportHeader = { themis: 'export', format: 1 };
 

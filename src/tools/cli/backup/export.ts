@@ -1,10 +1,10 @@
 /** themis export: writes the entries of a store as lines of JSON. */
 
-import { readStoppedNode, storeOf, type Themis } from '../../../api/database/index.js';
-import { type KeyRange, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { isOutage } from '../../../runtime/io/index.js';
-import { chunksOfKey } from '../../../storage/blob/index.js';
-import { BlobReference, readBy, unlessDamaged, userRange } from '../../../storage/state/index.js';
+import { readStoppedNode, storeOf, type Themis } from '../../../api/database/index.ts';
+import { type KeyRange, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { isOutage } from '../../../runtime/io/index.ts';
+import { chunksOfKey } from '../../../storage/blob/index.ts';
+import { BlobReference, readBy, unlessDamaged, userRange } from '../../../storage/state/index.ts';
 import {
   type CopiedStore,
   EntryReader,
@@ -15,13 +15,13 @@ import {
   sourceOfStore,
   withoutLost,
   withoutLostRanges,
-} from '../../../store/backup/index.js';
-import { refuseHalfRestored, unfinishedRestore } from '../../../store/contract/index.js';
-import type { CommandContext } from '../common/command.js';
-import { rangeOf } from '../common/key-range.js';
-import { asBytes, readStore, throwIfAborted } from '../common/with-store.js';
-import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
-import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
+} from '../../../store/backup/index.ts';
+import { refuseHalfRestored, unfinishedRestore } from '../../../store/contract/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { rangeOf } from '../common/key-range.ts';
+import { asBytes, readStore, throwIfAborted } from '../common/with-store.ts';
+import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.ts';
+import { type EntryMarks, entryText, exportHeader } from './entry-line.ts';
 
 export async function run(context: CommandContext): Promise<void> {
   const range = userRange(rangeOf(context));

@@ -3,9 +3,9 @@
  * `--resume` skips that many lines, but only if their digest matches.
  */
 import { createHash } from 'node:crypto';
-import { invalid, type ThemisError } from '../../../runtime/base/index.js';
-import { localKeysStart } from '../../../storage/state/index.js';
-import type { PublicStore } from '../../../store/contract/index.js';
+import { invalid, type ThemisError } from '../../../runtime/base/index.ts';
+import { localKeysStart } from '../../../storage/state/index.ts';
+import type { PublicStore } from '../../../store/contract/index.ts';
 
 const progressKey = Buffer.concat([localKeysStart, Buffer.from('import')]);
 

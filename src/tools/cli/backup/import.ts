@@ -1,27 +1,27 @@
 /** themis import [file]: stores entries from lines of JSON. */
 
-import { storeOf, type Themis } from '../../../api/database/index.js';
+import { storeOf, type Themis } from '../../../api/database/index.ts';
 import {
   placeOf,
   prefixOfApplication,
   readDefinitions,
-} from '../../../modules/collection/index.js';
+} from '../../../modules/collection/index.ts';
 import {
   isThemisError,
   KiB,
   plural,
   ThemisError,
   usageError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type OutageDeps, repeated } from '../../../store/backup/index.js';
-import { inFittingBatches } from '../../../store/writes/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { fileSource, stdinSource } from '../common/value-source.js';
-import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
-import { type EntryLine, parseEntryLine, wrong } from './entry-line.js';
-import { ImportProgress } from './import-progress.js';
-import { type TextLine, textLines } from './text-lines.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type OutageDeps, repeated } from '../../../store/backup/index.ts';
+import { inFittingBatches } from '../../../store/writes/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { fileSource, stdinSource } from '../common/value-source.ts';
+import { asBytes, throwIfAborted, withStore } from '../common/with-store.ts';
+import { type EntryLine, parseEntryLine, wrong } from './entry-line.ts';
+import { ImportProgress } from './import-progress.ts';
+import { type TextLine, textLines } from './text-lines.ts';
 
 /** A value in base64, its key, and the JSON around them. */
 const lineBytesMax = Math.ceil((limits.valueBytesMax * 4) / 3) + 64 * KiB;

@@ -1,15 +1,15 @@
 /** themis restore <backup>, into a new folder or into a cluster. */
 
-import { type RestoreOptions, restore, type Themis } from '../../../api/database/index.js';
-import { ThemisError, usageError } from '../../../runtime/base/index.js';
-import { archiveOptionNames } from '../../../runtime/config/index.js';
-import { giveToOwner } from '../../../runtime/io/index.js';
-import type { BackupReport } from '../../../store/backup/index.js';
-import { isArchiveRestore, type RestoreWork, restoreArchive } from '../archive/restore.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { engineOptions } from '../common/engine-flags.js';
-import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
-import { copied } from './run.js';
+import { type RestoreOptions, restore, type Themis } from '../../../api/database/index.ts';
+import { ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { archiveOptionNames } from '../../../runtime/config/index.ts';
+import { giveToOwner } from '../../../runtime/io/index.ts';
+import type { BackupReport } from '../../../store/backup/index.ts';
+import { isArchiveRestore, type RestoreWork, restoreArchive } from '../archive/restore.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { engineOptions } from '../common/engine-flags.ts';
+import { endpointsOf, storeFolder, withStore } from '../common/with-store.ts';
+import { copied } from './run.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   if (isArchiveRestore(context)) {

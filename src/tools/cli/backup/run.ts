@@ -1,18 +1,18 @@
 /** themis backup <folder>, and the progress of every copy. */
 
-import { backUpStoppedNode } from '../../../api/database/index.js';
-import { countText, plural } from '../../../runtime/base/index.js';
+import { backUpStoppedNode } from '../../../api/database/index.ts';
+import { countText, plural } from '../../../runtime/base/index.ts';
 import {
   type BackupOptions,
   type BackupReport,
   type ReplayListener,
   refuseUrl,
-} from '../../../store/backup/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { readStore } from '../common/with-store.js';
-import { durationText } from '../text/units-text.js';
-import { startCopyDisplay } from './copy-display.js';
-import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
+} from '../../../store/backup/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { readStore } from '../common/with-store.ts';
+import { durationText } from '../text/units-text.ts';
+import { startCopyDisplay } from './copy-display.ts';
+import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.ts';
 
 export async function backup(context: CommandContext): Promise<Answer> {
   const [backup = ''] = context.words;

@@ -1,8 +1,8 @@
 /** Lines of a stream of bytes, of bounded length, with their numbers. */
 import { isUtf8 } from 'node:buffer';
 import split from 'split2';
-import { latin1 } from '../../../runtime/base/index.js';
-import { parsedChunks } from '../common/parsed-chunks.js';
+import { latin1 } from '../../../runtime/base/index.ts';
+import { parsedChunks } from '../common/parsed-chunks.ts';
 
 /**
  * `number` counts from 1. `fault` continues the sentence "line 4 ...". An unreadable line is whole,

@@ -1,8 +1,8 @@
 /** The command `themis bench`, as data. */
-import { command } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import type { Flag } from '../common/flag.js';
-import { secondsFlag } from '../common/shared-flags.js';
+import { command } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import type { Flag } from '../common/flag.ts';
+import { secondsFlag } from '../common/shared-flags.ts';
 
 /** A flag of the benchmarks, which check its value themselves. */
 function benchFlag(key: string, placeholder: string, description: string): Flag {
@@ -40,7 +40,7 @@ const suites = [
   ...['cost', 'size', 'soak', 'rpc', 'cluster', 'txn', 'micro', 'check', 'manual'],
 ];
 
-export const benchCommand = command('bench', async () => (await import('./run.js')).run, {
+export const benchCommand = command('bench', async () => (await import('./run.ts')).run, {
   summary: 'is it faster for my case? measures it beside others',
   about:
     'Alone it compares durable writes, reads and scans with classic-level, and with lmdb and ' +

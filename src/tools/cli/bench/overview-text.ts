@@ -6,10 +6,10 @@
  *     classic-level   4,310/s  ███▎
  */
 
-import { countText, plural } from '../../../runtime/base/index.js';
-import { renderBars } from '../text/chart.js';
-import type { Style } from '../text/style.js';
-import { wrap } from '../text/text-width.js';
+import { countText, plural } from '../../../runtime/base/index.ts';
+import { renderBars } from '../text/chart.ts';
+import type { Style } from '../text/style.ts';
+import { wrap } from '../text/text-width.ts';
 
 export interface OverviewRow {
   readonly workload: string;

@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { codeOf, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { packageFolder } from '../../../runtime/io/index.js';
-import type { CommandContext } from '../common/command.js';
-import { type ExitCode, exitCodes } from '../common/exit-codes.js';
-import { settingWords } from '../common/settings.js';
-import { type OverviewRow, overviewText } from './overview-text.js';
+import { codeOf, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { packageFolder } from '../../../runtime/io/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { type ExitCode, exitCodes } from '../common/exit-codes.ts';
+import { settingWords } from '../common/settings.ts';
+import { type OverviewRow, overviewText } from './overview-text.ts';
 
 /** The part of the benchmarks that is used here. */
 interface Benchmarks {

@@ -1,12 +1,12 @@
 /** The files of a folder of certificates, as `themis cert` writes them. */
 import type { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { certificatesIn, identityOf } from '../../../network/security/index.js';
-import { decodeFileText, must, usageError } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
-import { absolute, type CommandContext } from '../common/command.js';
-import { readWholeFile } from '../common/read-file.js';
-import { writeText } from '../object/target-file.js';
+import { certificatesIn, identityOf } from '../../../network/security/index.ts';
+import { decodeFileText, must, usageError } from '../../../runtime/base/index.ts';
+import type { FileSystem } from '../../../runtime/io/index.ts';
+import { absolute, type CommandContext } from '../common/command.ts';
+import { readWholeFile } from '../common/read-file.ts';
+import { writeText } from '../object/target-file.ts';
 
 export const revokedHeader =
   '# Serial numbers of certificates that are refused, one a line, in hexadecimal.\n';

@@ -1,11 +1,11 @@
 /** The commands `themis cert ...` as data. */
 
-import { roles } from '../../../network/security/index.js';
-import type { Command } from '../common/command.js';
-import { command } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import type { Flag } from '../common/flag.js';
-import { certsFlag } from '../common/shared-flags.js';
+import { roles } from '../../../network/security/index.ts';
+import type { Command } from '../common/command.ts';
+import { command } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import type { Flag } from '../common/flag.ts';
+import { certsFlag } from '../common/shared-flags.ts';
 
 const daysFlag: Flag = {
   key: 'days',
@@ -38,7 +38,7 @@ const overwriteFlag: Flag = {
   description: 'replace files that exist',
 };
 
-const init = command('cert init', async () => (await import('./issue.js')).init, {
+const init = command('cert init', async () => (await import('./issue.ts')).init, {
   summary: 'make a CA and certificates for a cluster to develop with',
   about:
     'Makes a certificate authority, a certificate for nodes 1 to 9, and one for a client with ' +
@@ -51,7 +51,7 @@ const init = command('cert init', async () => (await import('./issue.js')).init,
   ],
 });
 
-const issue = command('cert issue', async () => (await import('./issue.js')).issue, {
+const issue = command('cert issue', async () => (await import('./issue.ts')).issue, {
   summary: 'issue a certificate for nodes or a client',
   about:
     'Issues a certificate with the CA of --certs (ca.crt and ca.key, of any key type) and writes ' +
@@ -108,7 +108,7 @@ const issue = command('cert issue', async () => (await import('./issue.js')).iss
   ],
 });
 
-const revoke = command('cert revoke', async () => (await import('./revoke.js')).run, {
+const revoke = command('cert revoke', async () => (await import('./revoke.ts')).run, {
   summary: 'refuse a certificate from now on',
   about:
     'Adds the serial number of a certificate to the file "revoked" in --certs. Nodes that use ' +
@@ -122,7 +122,7 @@ const revoke = command('cert revoke', async () => (await import('./revoke.js')).
   ],
 });
 
-const show = command('cert show', async () => (await import('./show.js')).run, {
+const show = command('cert show', async () => (await import('./show.ts')).run, {
   summary: 'check the certificates of a folder',
   about:
     'Checks the folder as a node and a client do when they start, and shows who its certificates ' +

@@ -15,7 +15,7 @@ import {
 import { isIP } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
-import { signerOf } from './signer.js';
+import { signerOf } from './signer.ts';
 
 /** Holder and purpose of a certificate. */
 export type CertificateUse = 'authority' | 'node' | 'client';

@@ -15,17 +15,17 @@ import {
   sublevelsMax,
   sublevelsText,
   urisOf,
-} from '../../../network/security/index.js';
+} from '../../../network/security/index.ts';
 import {
   isThemisError,
   messageOf,
   must,
   ThemisError,
   usageError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, SystemError } from '../../../runtime/io/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type FileSystem, SystemError } from '../../../runtime/io/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
 import {
   certsFolder,
   checkAbsent,
@@ -35,9 +35,9 @@ import {
   revokedHeader,
   withLines,
   writeFiles,
-} from './certificate-files.js';
-import { type Issued, issueCertificate } from './issue-certificate.js';
-import { readAuthority } from './read-authority.js';
+} from './certificate-files.ts';
+import { type Issued, issueCertificate } from './issue-certificate.ts';
+import { readAuthority } from './read-authority.ts';
 
 const nodes = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 const clientName = 'admin';

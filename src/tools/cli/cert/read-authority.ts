@@ -1,11 +1,11 @@
 /** The CA that issues: `ca.key`, and the certificate in `ca.crt` that belongs to it. */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
-import { Authorities, endOf, isRoot } from '../../../network/security/index.js';
-import { ThemisError, usageError } from '../../../runtime/base/index.js';
-import { absolute, type CommandContext } from '../common/command.js';
-import { readText } from './certificate-files.js';
-import type { Issued } from './issue-certificate.js';
+import { Authorities, endOf, isRoot } from '../../../network/security/index.ts';
+import { ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { absolute, type CommandContext } from '../common/command.ts';
+import { readText } from './certificate-files.ts';
+import type { Issued } from './issue-certificate.ts';
 
 export interface IssuingAuthority extends Issued {
   /** PEM; sent with each certificate, for peers that have only the root. */

@@ -8,18 +8,18 @@ import {
   keyEntryOf,
   revocationIn,
   revokedTooLong,
-} from '../../../network/security/index.js';
-import { messageOf, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { writeText } from '../object/target-file.js';
+} from '../../../network/security/index.ts';
+import { messageOf, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { writeText } from '../object/target-file.ts';
 import {
   certsFolder,
   holderFiles,
   readText,
   revokedHeader,
   withLines,
-} from './certificate-files.js';
+} from './certificate-files.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const [word = ''] = context.words;

@@ -4,13 +4,13 @@ import {
   CertificateFolder,
   type HolderKind,
   identityText,
-} from '../../../network/security/index.js';
-import { isThemisError, usageError } from '../../../runtime/base/index.js';
-import { backgroundFilesOver } from '../../../runtime/io/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { renderTable } from '../text/table.js';
-import { certsFolder } from './certificate-files.js';
+} from '../../../network/security/index.ts';
+import { isThemisError, usageError } from '../../../runtime/base/index.ts';
+import { backgroundFilesOver } from '../../../runtime/io/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { renderTable } from '../text/table.ts';
+import { certsFolder } from './certificate-files.ts';
 
 interface ShownCertificate {
   readonly file: string;

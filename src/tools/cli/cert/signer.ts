@@ -1,7 +1,7 @@
 /** Signs certificates with the key of a CA, by the algorithm that suits the key. */
 import { constants, type KeyObject, sign } from 'node:crypto';
 import { AlgorithmIdentifier } from '@peculiar/asn1-x509';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
 
 export interface Signer {
   readonly algorithm: AlgorithmIdentifier;

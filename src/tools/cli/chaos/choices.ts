@@ -1,8 +1,8 @@
 /** Turns the arguments and flags of `themis chaos run` into runs, validating all of them first. */
 import { join } from 'node:path';
-import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { must, usageError } from '../../../runtime/base/index.js';
-import { systemRandom } from '../../../runtime/io/index.js';
+import type { ProtocolName } from '../../../protocols/transaction/index.ts';
+import { must, usageError } from '../../../runtime/base/index.ts';
+import { systemRandom } from '../../../runtime/io/index.ts';
 import {
   type ChaosSettings,
   chaosScenarios,
@@ -10,10 +10,10 @@ import {
   type ThemisProgram,
   type WorkloadName,
   workloadNames,
-} from '../../chaos/index.js';
-import { absolute, type CommandContext } from '../common/command.js';
-import { didYouMean } from '../common/suggestion.js';
-import { kindOfFolder } from '../common/with-store.js';
+} from '../../chaos/index.ts';
+import { absolute, type CommandContext } from '../common/command.ts';
+import { didYouMean } from '../common/suggestion.ts';
+import { kindOfFolder } from '../common/with-store.ts';
 
 const seedsMax = 1_000_000;
 

@@ -1,10 +1,10 @@
 /** The commands `themis chaos`, as data. */
 
-import type { Command } from '../common/command.js';
-import { command } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import type { Flag } from '../common/flag.js';
-import { connectionFlags } from '../common/shared-flags.js';
+import type { Command } from '../common/command.ts';
+import { command } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import type { Flag } from '../common/flag.ts';
+import { connectionFlags } from '../common/shared-flags.ts';
 
 const runFlags: readonly Flag[] = [
   { key: 'all', kind: 'switch', description: 'every scenario, each on a new cluster' },
@@ -66,7 +66,7 @@ const runFlags: readonly Flag[] = [
   }),
 ];
 
-const list = command('chaos list', async () => (await import('./run.js')).list, {
+const list = command('chaos list', async () => (await import('./run.ts')).list, {
   summary: 'list the scenarios of faults',
   about:
     'Prints the name of each scenario that themis chaos run plays, and its faults. Each ' +
@@ -77,7 +77,7 @@ const list = command('chaos list', async () => (await import('./run.js')).list, 
   ],
 });
 
-const run = command('chaos run', async () => (await import('./run.js')).run, {
+const run = command('chaos run', async () => (await import('./run.ts')).run, {
   summary: 'inject faults into a cluster under load, and check what its clients saw',
   about:
     'Starts nodes and three client processes in a temporary folder (below --dir, if it is ' +
@@ -97,7 +97,7 @@ const run = command('chaos run', async () => (await import('./run.js')).run, {
   exits: [exitCodes.unhealthy],
 });
 
-const client = command('chaos-client', async () => (await import('./run.js')).runClient, {
+const client = command('chaos-client', async () => (await import('./run.ts')).runClient, {
   summary: 'make calls as ordered on stdin',
   about: 'Started by themis chaos run: a client process that records its calls.',
   arguments: [{ name: 'job', description: 'JSON' }],

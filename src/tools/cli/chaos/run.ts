@@ -2,8 +2,8 @@
 
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { isThemisError, messageOf, must, usageError } from '../../../runtime/base/index.js';
-import { isWindows } from '../../../runtime/io/index.js';
+import { isThemisError, messageOf, must, usageError } from '../../../runtime/base/index.ts';
+import { isWindows } from '../../../runtime/io/index.ts';
 import {
   type ChaosDeps,
   type ChaosReport,
@@ -20,14 +20,14 @@ import {
   runScenario,
   tablesOf,
   worstOf,
-} from '../../chaos/index.js';
-import { certificatesOf } from '../common/certificates-of.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { openTarget, writeText } from '../object/target-file.js';
-import type { Style } from '../text/style.js';
-import { renderPairs, renderTable } from '../text/table.js';
-import { releaseOf, scenariosOf, settingsOfRun } from './choices.js';
+} from '../../chaos/index.ts';
+import { certificatesOf } from '../common/certificates-of.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { openTarget, writeText } from '../object/target-file.ts';
+import type { Style } from '../text/style.ts';
+import { renderPairs, renderTable } from '../text/table.ts';
+import { releaseOf, scenariosOf, settingsOfRun } from './choices.ts';
 
 interface UnplayedScenario {
   readonly name: string;

@@ -1,13 +1,13 @@
 /** `--wait` of `shard split` and `shard move`: follows the nodes' reports until the work has ended. */
-import type { ClusterChange } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
-import { isOutage, keepAlivePause, keepProcessAlive } from '../../../runtime/io/index.js';
-import type { GroupHealth, Health } from '../../../store/contract/index.js';
-import { judge, named } from '../../../store/health/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { startLoggedProgress } from '../text/progress.js';
-import { readReport } from './read.js';
+import type { ClusterChange } from '../../../protocols/metadata/index.ts';
+import { isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.ts';
+import { isOutage, keepAlivePause, keepProcessAlive } from '../../../runtime/io/index.ts';
+import type { GroupHealth, Health } from '../../../store/contract/index.ts';
+import { judge, named } from '../../../store/health/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { startLoggedProgress } from '../text/progress.ts';
+import { readReport } from './read.ts';
 
 type ShardChange = Extract<ClusterChange, { kind: 'split' | 'move' }>;
 

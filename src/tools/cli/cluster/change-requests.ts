@@ -1,22 +1,22 @@
 /** Sends an operator's changes to the nodes, for the command line and the console. */
-import type { ReachedCluster } from '../../../api/client/index.js';
-import { Deadline } from '../../../network/resilience/index.js';
-import { MetadataClient, type RpcChannel } from '../../../network/rpc/index.js';
-import type { ClusterChange, NodeRecord } from '../../../protocols/metadata/index.js';
+import type { ReachedCluster } from '../../../api/client/index.ts';
+import { Deadline } from '../../../network/resilience/index.ts';
+import { MetadataClient, type RpcChannel } from '../../../network/rpc/index.ts';
+import type { ClusterChange, NodeRecord } from '../../../protocols/metadata/index.ts';
 import {
   errorCodes,
   invalid,
   isThemisError,
   ThemisError,
   untilAborted,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { pause } from '../../../runtime/io/index.js';
-import { judge } from '../../../store/health/index.js';
-import type { CommandContext } from '../common/command.js';
-import { throwIfAborted } from '../common/with-store.js';
-import { callNode, unlistedOf, withDirectChannels } from './direct-channels.js';
-import { firstAnswer, withCluster } from './read.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { pause } from '../../../runtime/io/index.ts';
+import { judge } from '../../../store/health/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { throwIfAborted } from '../common/with-store.ts';
+import { callNode, unlistedOf, withDirectChannels } from './direct-channels.ts';
+import { firstAnswer, withCluster } from './read.ts';
 
 /**
  * Tries the nodes in turn, since only the leader of the metadata shard accepts changes. Retries

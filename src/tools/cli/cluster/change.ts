@@ -1,10 +1,10 @@
 /** The commands that change nodes, shards or replicas. The nodes carry them out. */
-import { isThemisError, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { judge } from '../../../store/health/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { awaitChange } from './await-change.js';
-import { changeCluster, drainNode, fenceNode } from './change-requests.js';
-import { readReport } from './read.js';
+import { isThemisError, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { judge } from '../../../store/health/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { awaitChange } from './await-change.ts';
+import { changeCluster, drainNode, fenceNode } from './change-requests.ts';
+import { readReport } from './read.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { command, words } = context;

@@ -1,12 +1,12 @@
 /** The commands `themis cluster ...` as data. */
 
-import { eventLevels } from '../../../runtime/base/index.js';
-import type { Command, CommandArgument } from '../common/command.js';
-import { command, type Declared, storeCommand } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { connectionFlags } from '../common/shared-flags.js';
+import { eventLevels } from '../../../runtime/base/index.ts';
+import type { Command, CommandArgument } from '../common/command.ts';
+import { command, type Declared, storeCommand } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { connectionFlags } from '../common/shared-flags.ts';
 
-const status = command('cluster status', async () => (await import('./status.js')).run, {
+const status = command('cluster status', async () => (await import('./status.ts')).run, {
   summary: 'say whether a cluster is healthy, and what may still fail',
   about:
     'Asks every node. The first sentence says whether all data can be read and written, and how ' +
@@ -26,7 +26,7 @@ const status = command('cluster status', async () => (await import('./status.js'
   isOfNode: true,
 });
 
-const events = storeCommand('cluster events', async () => (await import('./events.js')).run, {
+const events = storeCommand('cluster events', async () => (await import('./events.ts')).run, {
   summary: 'list recent events: elections, joins, certificates, clears, repairs',
   about:
     'Asks every node, and needs no majority. Each node keeps up to 1,000 events, also over a ' +
@@ -69,7 +69,7 @@ const nodeArgument: CommandArgument = {
 
 /** A change that the leader of the metadata shard records and all nodes carry out. */
 function change(path: string, { flags = [], ...declared }: Declared): Command {
-  const load = async () => (await import('./change.js')).run;
+  const load = async () => (await import('./change.ts')).run;
   return command(path, load, {
     ...declared,
     flags: [...connectionFlags, ...flags],
@@ -144,7 +144,7 @@ const fence = change('node fence', {
   flags: [{ key: 'dryRun', kind: 'switch', description: 'check the fence, and change nothing' }],
 });
 
-const shards = command('shard list', async () => (await import('./status.js')).listShards, {
+const shards = command('shard list', async () => (await import('./status.ts')).listShards, {
   summary: 'show where each shard is, and who leads it',
   about:
     'Asks every node. Behind is the lag of the slowest responding replica, in entries of the ' +
@@ -194,7 +194,7 @@ const split = change('shard split', {
   ],
 });
 
-const compare = storeCommand('shard compare', async () => (await import('./compare.js')).run, {
+const compare = storeCommand('shard compare', async () => (await import('./compare.ts')).run, {
   summary: 'compare the replicas of all shards, and name the keys that differ',
   about:
     'Reads every key on every replica while clients go on; nodes also do this daily. A replica ' +
@@ -210,7 +210,7 @@ const compare = storeCommand('shard compare', async () => (await import('./compa
   isOfNode: true,
 });
 
-const recover = command('cluster recover', async () => (await import('./recover.js')).run, {
+const recover = command('cluster recover', async () => (await import('./recover.ts')).run, {
   summary: 'go on from the folders that are left after a majority was lost',
   about:
     'Reads the folders of all surviving nodes, which must be stopped, and says what may be lost; ' +

@@ -1,14 +1,14 @@
 /** themis shard compare: has the replicas compared, and names the keys that differ. */
-import { storeOf } from '../../../api/database/index.js';
-import { untilAborted, usageError } from '../../../runtime/base/index.js';
-import type { ShardComparison } from '../../../store/contract/index.js';
-import { differenceText } from '../../../store/health/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { encodeBytes } from '../common/encoding.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { withStore } from '../common/with-store.js';
-import { renderTable } from '../text/table.js';
-import { compareAtNodes } from './read.js';
+import { storeOf } from '../../../api/database/index.ts';
+import { untilAborted, usageError } from '../../../runtime/base/index.ts';
+import type { ShardComparison } from '../../../store/contract/index.ts';
+import { differenceText } from '../../../store/health/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { encodeBytes } from '../common/encoding.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { withStore } from '../common/with-store.ts';
+import { renderTable } from '../text/table.ts';
+import { compareAtNodes } from './read.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const [word] = context.words;

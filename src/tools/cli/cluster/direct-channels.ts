@@ -3,12 +3,12 @@
  * never relayed: it uses the node's listed address, or a given endpoint that reaches the node.
  */
 
-import type { ReachedCluster } from '../../../api/client/index.js';
-import { clusterAt, type RpcChannel, statusOf } from '../../../network/rpc/index.js';
-import { checkCluster, notRelayed } from '../../../network/session/index.js';
-import type { NodeRecord } from '../../../protocols/metadata/index.js';
-import { harmless, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import type { ReachedCluster } from '../../../api/client/index.ts';
+import { clusterAt, type RpcChannel, statusOf } from '../../../network/rpc/index.ts';
+import { checkCluster, notRelayed } from '../../../network/session/index.ts';
+import type { NodeRecord } from '../../../protocols/metadata/index.ts';
+import { harmless, isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 /** Given endpoints that the cluster does not list: forwarded ports, load balancers, aliases. */
 export function unlistedOf({ cluster, endpoints }: ReachedCluster): string[] {

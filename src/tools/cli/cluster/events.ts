@@ -4,12 +4,12 @@ import {
   isoTimeOf,
   type ThemisEvent,
   usageError,
-} from '../../../runtime/base/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { queryStore } from '../common/with-store.js';
-import { renderTable } from '../text/table.js';
-import { ageMsOf } from '../text/units-text.js';
-import { withObserver } from './read.js';
+} from '../../../runtime/base/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { queryStore } from '../common/with-store.ts';
+import { renderTable } from '../text/table.ts';
+import { ageMsOf } from '../text/units-text.ts';
+import { withObserver } from './read.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { settings, terminal } = context;

@@ -1,12 +1,12 @@
 /** Finds the cluster behind a command's endpoints, and checks that they all belong to it. */
 
-import { noAnswer, requireOneCluster } from '../../../api/client/index.js';
-import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/rpc/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { runTimers, within } from '../../../runtime/io/index.js';
-import { absolute, type CommandContext } from '../common/command.js';
-import { membershipIn, settingsPath } from '../node/last-settings.js';
+import { noAnswer, requireOneCluster } from '../../../api/client/index.ts';
+import { clusterAt, type KnownCluster, type RpcClient } from '../../../network/rpc/index.ts';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { runTimers, within } from '../../../runtime/io/index.ts';
+import { absolute, type CommandContext } from '../common/command.ts';
+import { membershipIn, settingsPath } from '../node/last-settings.ts';
 
 interface EndpointAnswer {
   readonly address: string;

@@ -5,8 +5,8 @@ import {
   noAnswer,
   type ReachedCluster,
   reachCluster,
-} from '../../../api/client/index.js';
-import { addressesAt } from '../../../network/discovery/index.js';
+} from '../../../api/client/index.ts';
+import { addressesAt } from '../../../network/discovery/index.ts';
 import {
   type ErrorCode,
   hostPortOf,
@@ -16,12 +16,12 @@ import {
   type ThemisError,
   untilAborted,
   usageError,
-} from '../../../runtime/base/index.js';
-import { backgroundFilesOver } from '../../../runtime/io/index.js';
-import type { ClusterReport, ShardComparison } from '../../../store/contract/index.js';
-import { certificatesOf } from '../common/certificates-of.js';
-import type { CommandContext } from '../common/command.js';
-import { findCluster } from './given-endpoints.js';
+} from '../../../runtime/base/index.ts';
+import { backgroundFilesOver } from '../../../runtime/io/index.ts';
+import type { ClusterReport, ShardComparison } from '../../../store/contract/index.ts';
+import { certificatesOf } from '../common/certificates-of.ts';
+import type { CommandContext } from '../common/command.ts';
+import { findCluster } from './given-endpoints.ts';
 
 /** Throws as `noAnswer` when none of the endpoints answers. */
 export async function withCluster<T>(

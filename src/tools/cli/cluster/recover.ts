@@ -1,13 +1,13 @@
 /** themis cluster recover [folder...] */
 
-import { planRecovery, type RecoveryPlan, recoverCluster } from '../../../cluster/member/index.js';
-import { nodeMachine } from '../../../cluster/replica/index.js';
-import { countText, escapedLine, plural, ThemisError } from '../../../runtime/base/index.js';
-import { acceptsConnections } from '../../../runtime/io/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { storeFolder, throwIfAborted } from '../common/with-store.js';
-import { renderTable } from '../text/table.js';
+import { planRecovery, type RecoveryPlan, recoverCluster } from '../../../cluster/member/index.ts';
+import { nodeMachine } from '../../../cluster/replica/index.ts';
+import { countText, escapedLine, plural, ThemisError } from '../../../runtime/base/index.ts';
+import { acceptsConnections } from '../../../runtime/io/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { storeFolder, throwIfAborted } from '../common/with-store.ts';
+import { renderTable } from '../text/table.ts';
 
 /** Connect timeout for probing a node that is declared lost, in milliseconds. */
 const probeMs = 2_000;

@@ -1,16 +1,16 @@
 /** themis cluster status: one sentence, then nodes and shards. themis shard list: shards only. */
-import { replicasWantedIn } from '../../../protocols/metadata/index.js';
+import { replicasWantedIn } from '../../../protocols/metadata/index.ts';
 import type {
   ClusterReport,
   GroupHealth,
   Health,
   NodeReport,
-} from '../../../store/contract/index.js';
-import { judge } from '../../../store/health/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { readReport } from './read.js';
-import { clusterText, shardTable } from './text.js';
+} from '../../../store/contract/index.ts';
+import { judge } from '../../../store/health/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { readReport } from './read.ts';
+import { clusterText, shardTable } from './text.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { clusterId, report } = await readReport(context);

@@ -1,10 +1,10 @@
 /** A cluster for people: a sentence, then its nodes and shards. */
-import { nodeStateText } from '../../../protocols/metadata/index.js';
-import { countText, escapedLine } from '../../../runtime/base/index.js';
-import type { Health, NodeHealth } from '../../../store/contract/index.js';
-import { type Pair, renderPairs, renderTable } from '../text/table.js';
-import type { Terminal } from '../text/terminal.js';
-import { bytesText } from '../text/units-text.js';
+import { nodeStateText } from '../../../protocols/metadata/index.ts';
+import { countText, escapedLine } from '../../../runtime/base/index.ts';
+import type { Health, NodeHealth } from '../../../store/contract/index.ts';
+import { type Pair, renderPairs, renderTable } from '../text/table.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { bytesText } from '../text/units-text.ts';
 
 export function clusterText(health: Health, terminal: Terminal): string {
   const { causes, findings, caveats, nodes } = health;

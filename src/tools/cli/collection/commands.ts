@@ -1,11 +1,11 @@
 /** The commands `themis collection ...`, as data. */
 
-import { limits } from '../../../runtime/config/index.js';
-import type { Command } from '../common/command.js';
-import { dataCommand } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import type { Flag } from '../common/flag.js';
-import { rangeFlags } from '../common/shared-flags.js';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Command } from '../common/command.ts';
+import { dataCommand } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import type { Flag } from '../common/flag.ts';
+import { rangeFlags } from '../common/shared-flags.ts';
 
 const name = { name: 'name', description: 'the name of the collection' };
 const key = { name: 'key', description: 'one value, or a JSON array with a value for each field' };
@@ -29,7 +29,7 @@ const scanFlags: readonly Flag[] = [
   ...rangeFlags.filter((flag) => flag.key !== 'prefix'),
 ];
 
-const get = dataCommand('collection get', async () => (await import('./records.js')).get, {
+const get = dataCommand('collection get', async () => (await import('./records.ts')).get, {
   summary: 'print a record, by its key or an index',
   about:
     'Prints one record as the JSON that themis collection put takes. A value of the key gets the ' +
@@ -46,7 +46,7 @@ const get = dataCommand('collection get', async () => (await import('./records.j
   exits: [exitCodes.notFound],
 });
 
-const put = dataCommand('collection put', async () => (await import('./records.js')).put, {
+const put = dataCommand('collection put', async () => (await import('./records.ts')).put, {
   summary: 'add or replace a record, with its index entries',
   about:
     'Stores one whole record, also in place of a value that cannot be decoded. A date is written ' +
@@ -70,7 +70,7 @@ const put = dataCommand('collection put', async () => (await import('./records.j
   exits: [exitCodes.notFound],
 });
 
-const remove = dataCommand('collection delete', async () => (await import('./records.js')).remove, {
+const remove = dataCommand('collection delete', async () => (await import('./records.ts')).remove, {
   summary: 'delete a record, with its index entries',
   about:
     'Deletes one record, also one that cannot be decoded. Deleting a record that is not there ' +
@@ -87,7 +87,7 @@ const remove = dataCommand('collection delete', async () => (await import('./rec
   exits: [exitCodes.notFound],
 });
 
-const scan = dataCommand('collection scan', async () => (await import('./records.js')).scan, {
+const scan = dataCommand('collection scan', async () => (await import('./records.ts')).scan, {
   summary: 'list records in the order of the key or an index',
   about:
     'Prints records as JSON lines, as they are at one point in time. A bound is one value, or a ' +
@@ -107,7 +107,7 @@ const scan = dataCommand('collection scan', async () => (await import('./records
   exits: [exitCodes.notFound],
 });
 
-const count = dataCommand('collection count', async () => (await import('./records.js')).count, {
+const count = dataCommand('collection count', async () => (await import('./records.ts')).count, {
   summary: 'count the records of a collection, or of a range',
   about:
     'Prints the number of records that themis collection scan lists with the same bounds. ' +
@@ -124,7 +124,7 @@ const count = dataCommand('collection count', async () => (await import('./recor
   exits: [exitCodes.notFound],
 });
 
-const list = dataCommand('collection list', async () => (await import('./run.js')).list, {
+const list = dataCommand('collection list', async () => (await import('./run.ts')).list, {
   summary: 'list collections and sublevels',
   about:
     'Shows each collection with its key and its indexes, and each sublevel that has keys. The ' +
@@ -136,7 +136,7 @@ const list = dataCommand('collection list', async () => (await import('./run.js'
   ],
 });
 
-const check = dataCommand('collection check', async () => (await import('./run.js')).check, {
+const check = dataCommand('collection check', async () => (await import('./run.ts')).check, {
   summary: 'compare the indexes of a collection with its records',
   about:
     'Reads all records and index entries at one point in time, and counts the entries that are ' +
@@ -151,7 +151,7 @@ const check = dataCommand('collection check', async () => (await import('./run.j
   exits: [exitCodes.notFound],
 });
 
-const drop = dataCommand('collection drop', async () => (await import('./run.js')).drop, {
+const drop = dataCommand('collection drop', async () => (await import('./run.ts')).drop, {
   summary: 'delete a collection with all its records, or one index',
   about:
     'Deletes a collection with its records, indexes and definition. With --index, it deletes ' +
@@ -167,7 +167,7 @@ const drop = dataCommand('collection drop', async () => (await import('./run.js'
 
 const exportLines = dataCommand(
   'collection export',
-  async () => (await import('./records.js')).exportRecords,
+  async () => (await import('./records.ts')).exportRecords,
   {
     summary: 'write the records of a collection as JSON lines or CSV',
     about:
@@ -198,7 +198,7 @@ const exportLines = dataCommand(
 
 const importLines = dataCommand(
   'collection import',
-  async () => (await import('./import.js')).run,
+  async () => (await import('./import.ts')).run,
   {
     summary: 'store records from JSON, CSV or the dump of a database',
     about:

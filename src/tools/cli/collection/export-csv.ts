@@ -1,12 +1,12 @@
 /** themis collection export --format csv. `input/sheet-cells.ts` draws the cells. */
 import { stringify } from 'csv-stringify/sync';
-import type { UntypedCollection } from '../../../modules/collection/index.js';
-import { KiB, ThemisError, usageError } from '../../../runtime/base/index.js';
-import type { CommandContext } from '../common/command.js';
-import { throwIfAborted } from '../common/with-store.js';
-import { cellOf, expiryColumn } from './input/sheet-cells.js';
-import { headBytesMax } from './input/utf8-input.js';
-import { decoded } from './named-collection.js';
+import type { UntypedCollection } from '../../../modules/collection/index.ts';
+import { KiB, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { throwIfAborted } from '../common/with-store.ts';
+import { cellOf, expiryColumn } from './input/sheet-cells.ts';
+import { headBytesMax } from './input/utf8-input.ts';
+import { decoded } from './named-collection.ts';
 
 const writeCharacters = 64 * KiB;
 /** Otherwise only a whole CRLF would put a cell in quotes. */

@@ -1,5 +1,5 @@
 /** Stores the records of an import in their order, and reports those that it replaces or refuses. */
-import type { UntypedCollection } from '../../../modules/collection/index.js';
+import type { UntypedCollection } from '../../../modules/collection/index.ts';
 import {
   codeOf,
   isThemisError,
@@ -7,9 +7,9 @@ import {
   plural,
   ThemisError,
   toTagged,
-} from '../../../runtime/base/index.js';
-import type { ImportedFields } from './input/field-types.js';
-import { isNullWord, nullAdvice } from './input/null-words.js';
+} from '../../../runtime/base/index.ts';
+import type { ImportedFields } from './input/field-types.ts';
+import { isNullWord, nullAdvice } from './input/null-words.ts';
 
 export interface ImportedRecord {
   /** For messages, as `line 7`. */

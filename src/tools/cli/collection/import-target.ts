@@ -2,19 +2,19 @@
  * The collection into which an import stores. Invariant: neither the store nor the collection is
  * created before there is a record that the collection can take, or a whole export.
  */
-import type { Themis } from '../../../api/database/index.js';
+import type { Themis } from '../../../api/database/index.ts';
 import {
   checkStorable,
   type ExportedDefinition,
   UntypedCollection,
-} from '../../../modules/collection/index.js';
-import { ThemisError, usageError } from '../../../runtime/base/index.js';
-import { expiryOf } from '../../../store/writes/index.js';
-import type { CommandContext } from '../common/command.js';
-import { lacksStore } from '../common/with-store.js';
-import type { ImportedRecord } from './import-batches.js';
-import { checkWritable, noCollection } from './named-collection.js';
-import { SortedTypes } from './sorted-types.js';
+} from '../../../modules/collection/index.ts';
+import { ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { expiryOf } from '../../../store/writes/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { lacksStore } from '../common/with-store.ts';
+import type { ImportedRecord } from './import-batches.ts';
+import { checkWritable, noCollection } from './named-collection.ts';
+import { SortedTypes } from './sorted-types.ts';
 
 export interface OpenTarget {
   readonly kind: 'open';

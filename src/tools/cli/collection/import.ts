@@ -6,15 +6,15 @@
  *   {"id":8,"$expiresMs":1800000000000}            a record that expires
  *   {"$records":2}                                 the last line
  */
-import { isThemisError, plural, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { type TextLine, textLines } from '../backup/text-lines.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { countedChunks, transferText } from '../common/transfer.js';
-import { fileSource, stdinSource } from '../common/value-source.js';
-import { withStoreOnDemand } from '../common/with-store.js';
-import { startProgress } from '../text/progress.js';
-import { ImportBatches, type ImportedRecord } from './import-batches.js';
+import { isThemisError, plural, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { type TextLine, textLines } from '../backup/text-lines.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { countedChunks, transferText } from '../common/transfer.ts';
+import { fileSource, stdinSource } from '../common/value-source.ts';
+import { withStoreOnDemand } from '../common/with-store.ts';
+import { startProgress } from '../text/progress.ts';
+import { ImportBatches, type ImportedRecord } from './import-batches.ts';
 import {
   checkFirstRecord,
   createTarget,
@@ -22,11 +22,11 @@ import {
   type ImportTarget,
   plannedTarget,
   type TargetAccess,
-} from './import-target.js';
-import { CsvTable, locationOf } from './input/csv-table.js';
-import { FieldTypes } from './input/field-types.js';
-import { isLeftOpen, type LongNumbers, parseRecord } from './input/json-record.js';
-import { jsonTexts } from './input/json-texts.js';
+} from './import-target.ts';
+import { CsvTable, locationOf } from './input/csv-table.ts';
+import { FieldTypes } from './input/field-types.ts';
+import { isLeftOpen, type LongNumbers, parseRecord } from './input/json-record.ts';
+import { jsonTexts } from './input/json-texts.ts';
 import {
   asUtf8,
   charsetAdvice,
@@ -34,8 +34,8 @@ import {
   type PeekedInput,
   peek,
   recordTextBytesMax,
-} from './input/utf8-input.js';
-import type { TypeMismatch } from './sorted-types.js';
+} from './input/utf8-input.ts';
+import type { TypeMismatch } from './sorted-types.ts';
 
 interface RunningImport extends TargetAccess {
   readonly types: FieldTypes;

@@ -1,12 +1,12 @@
 /** The collection that a command names, and the checks that its commands share. */
-import type { Themis } from '../../../api/database/index.js';
+import type { Themis } from '../../../api/database/index.ts';
 import {
   keyText,
   UntypedCollection,
   type UntypedRecord,
-} from '../../../modules/collection/index.js';
-import { ThemisError, usageError } from '../../../runtime/base/index.js';
-import type { CommandContext } from '../common/command.js';
+} from '../../../modules/collection/index.ts';
+import { ThemisError, usageError } from '../../../runtime/base/index.ts';
+import type { CommandContext } from '../common/command.ts';
 
 /** Throws THEMIS_KEY_NOT_FOUND. */
 export async function namedCollection(

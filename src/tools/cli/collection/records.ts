@@ -1,16 +1,16 @@
 /** themis collection get, put, delete, scan, count and export. `import.ts` draws the lines of an export. */
-import { partType } from '../../../api/level/index.js';
-import type { UntypedCollection, UntypedRecord } from '../../../modules/collection/index.js';
-import { isThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { keyNotFound } from '../common/key-argument.js';
-import { stdinSource } from '../common/value-source.js';
-import { queryStore, readStore, throwIfAborted, withStore } from '../common/with-store.js';
-import { exportCsv } from './export-csv.js';
-import { FieldTypes } from './input/field-types.js';
-import { parseJson, parseRecord } from './input/json-record.js';
-import { jsonTexts } from './input/json-texts.js';
-import { checkWritable, decoded, namedCollection } from './named-collection.js';
+import { partType } from '../../../api/level/index.ts';
+import type { UntypedCollection, UntypedRecord } from '../../../modules/collection/index.ts';
+import { isThemisError, toTagged, usageError } from '../../../runtime/base/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { keyNotFound } from '../common/key-argument.ts';
+import { stdinSource } from '../common/value-source.ts';
+import { queryStore, readStore, throwIfAborted, withStore } from '../common/with-store.ts';
+import { exportCsv } from './export-csv.ts';
+import { FieldTypes } from './input/field-types.ts';
+import { parseJson, parseRecord } from './input/json-record.ts';
+import { jsonTexts } from './input/json-texts.ts';
+import { checkWritable, decoded, namedCollection } from './named-collection.ts';
 
 export function get(context: CommandContext): Promise<void> {
   return readStore(context, async (store) => {

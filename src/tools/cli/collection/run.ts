@@ -1,11 +1,11 @@
 /** themis collection list, check and drop. */
-import { keyText, listCollections } from '../../../modules/collection/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { queryStore, readStore, withStore } from '../common/with-store.js';
-import { renderTable } from '../text/table.js';
-import { namedCollection } from './named-collection.js';
+import { keyText, listCollections } from '../../../modules/collection/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { queryStore, readStore, withStore } from '../common/with-store.ts';
+import { renderTable } from '../text/table.ts';
+import { namedCollection } from './named-collection.ts';
 
 export function list(context: CommandContext): Promise<Answer> {
   return queryStore(context, async (store) => {

@@ -2,14 +2,14 @@
  * The types of the fields in a collection's key and indexes. Types sort apart, so the string '7'
  * beside the number 7 would be a second record, or an entry that no query finds.
  */
-import { partType } from '../../../api/level/index.js';
+import { partType } from '../../../api/level/index.ts';
 import {
   fieldValues,
   sortedType,
   storedTypes,
   type UntypedCollection,
-} from '../../../modules/collection/index.js';
-import type { ImportedFields } from './input/field-types.js';
+} from '../../../modules/collection/index.ts';
+import type { ImportedFields } from './input/field-types.ts';
 
 export interface TypeMismatch {
   readonly field: string;

@@ -1,6 +1,6 @@
 /** The choice between mutual TLS and plaintext; there is no default. */
-import { usageError } from '../../../runtime/base/index.js';
-import { absolute, type CommandContext } from './command.js';
+import { usageError } from '../../../runtime/base/index.ts';
+import { absolute, type CommandContext } from './command.ts';
 
 /** The folder of `--certs`, or null for `--insecure`. Throws THEMIS_USAGE for none or both. */
 export function certificatesOf(context: CommandContext): string | null {

@@ -1,16 +1,16 @@
 /** The declaration of a command, and the context that it runs in. */
 
 import { isAbsolute, join } from 'node:path';
-import type { ConnectOptions } from '../../../api/client/index.js';
-import type { Themis, Unattached } from '../../../api/database/index.js';
-import type { NodeOptions, RunningNode } from '../../../cluster/member/index.js';
-import { refuseSecretAsPath } from '../../../runtime/base/index.js';
-import type { ThemisOptions } from '../../../runtime/config/index.js';
-import type { FileSystem, Timing } from '../../../runtime/io/index.js';
-import type { Terminal } from '../text/terminal.js';
-import type { ExitCode } from './exit-codes.js';
-import type { Flag } from './flag.js';
-import type { Settings } from './settings.js';
+import type { ConnectOptions } from '../../../api/client/index.ts';
+import type { Themis, Unattached } from '../../../api/database/index.ts';
+import type { NodeOptions, RunningNode } from '../../../cluster/member/index.ts';
+import { refuseSecretAsPath } from '../../../runtime/base/index.ts';
+import type { ThemisOptions } from '../../../runtime/config/index.ts';
+import type { FileSystem, Timing } from '../../../runtime/io/index.ts';
+import type { Terminal } from '../text/terminal.ts';
+import type { ExitCode } from './exit-codes.ts';
+import type { Flag } from './flag.ts';
+import type { Settings } from './settings.ts';
 
 export interface CommandArgument {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** Makes a `Command` from the fields in which it differs from most others. */
-import type { Command, RunCommand } from './command.js';
-import { engineFlags } from './engine-flags.js';
-import { exitCodes } from './exit-codes.js';
-import { connectionFlags, sublevelFlag } from './shared-flags.js';
+import type { Command, RunCommand } from './command.ts';
+import { engineFlags } from './engine-flags.ts';
+import { exitCodes } from './exit-codes.ts';
+import { connectionFlags, sublevelFlag } from './shared-flags.ts';
 
 /** `exits` are in addition to the codes of every such command. */
 export type Declared = Pick<Command, 'summary' | 'about' | 'examples'> &

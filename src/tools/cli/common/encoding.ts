@@ -1,6 +1,6 @@
 /** Keys and values as text: how the command line reads and shows bytes. */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf, usageError } from '../../../runtime/base/index.js';
+import { bufferOf, usageError } from '../../../runtime/base/index.ts';
 
 export const textEncodings = ['utf8', 'hex', 'base64'] as const;
 export type TextEncoding = (typeof textEncodings)[number];

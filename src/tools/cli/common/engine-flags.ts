@@ -7,9 +7,9 @@ import {
   type Option,
   optionTable,
   sizeText,
-} from '../../../runtime/config/index.js';
-import type { Flag, FlagValue } from './flag.js';
-import type { Settings } from './settings.js';
+} from '../../../runtime/config/index.ts';
+import type { Flag, FlagValue } from './flag.ts';
+import type { Settings } from './settings.ts';
 
 /** Options that the commands set themselves, or that make no sense on a command line. */
 const left: ReadonlySet<string> = new Set([

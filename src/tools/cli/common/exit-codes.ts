@@ -10,7 +10,7 @@
  * | 4    | the key is not there                                        |
  * | 130  | interrupted by Ctrl-C                                       |
  */
-import { codeOf, errorCodes, isErrorCode } from '../../../runtime/base/index.js';
+import { codeOf, errorCodes, isErrorCode } from '../../../runtime/base/index.ts';
 
 export const exitCodes = {
   ok: 0,

@@ -5,8 +5,8 @@
  *
  * A key that begins with `no` (`noColor`) is a switch that turns something off.
  */
-import { GiB, KiB, MiB, must } from '../../../runtime/base/index.js';
-import { bytesText } from '../text/units-text.js';
+import { GiB, KiB, MiB, must } from '../../../runtime/base/index.ts';
+import { bytesText } from '../text/units-text.ts';
 
 /** Maximum characters of choices that fit the first column of `--help`. */
 const choicesShownMax = 32;

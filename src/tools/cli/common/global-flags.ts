@@ -1,5 +1,5 @@
 /** Flags of every command. */
-import type { Flag } from './flag.js';
+import type { Flag } from './flag.ts';
 
 export const dirFlag: Flag = {
   key: 'dir',

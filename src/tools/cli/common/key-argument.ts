@@ -1,12 +1,12 @@
 /** Keys on the command line: as `scan` prints them, or in the encoding that a flag names. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { parseTupleKey, tupleKeyText } from '../../../api/level/index.js';
-import { must, ThemisError } from '../../../runtime/base/index.js';
-import type { ValueStat } from '../../../store/contract/index.js';
-import { printable } from '../text/text-width.js';
-import type { CommandContext } from './command.js';
-import { decodeText, type TextEncoding } from './encoding.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { parseTupleKey, tupleKeyText } from '../../../api/level/index.ts';
+import { must, ThemisError } from '../../../runtime/base/index.ts';
+import type { ValueStat } from '../../../store/contract/index.ts';
+import { printable } from '../text/text-width.ts';
+import type { CommandContext } from './command.ts';
+import { decodeText, type TextEncoding } from './encoding.ts';
 
 export function keyEncodingOf(context: CommandContext): TextEncoding {
   return (context.settings.text('keyEncoding') ?? 'utf8') as TextEncoding;

@@ -1,11 +1,11 @@
 /** The range of keys that the flags of scan and list ask for, and the entries in it. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { parseTupleKey, spanFrom, tuplesFrom } from '../../../api/level/index.js';
-import { usageError } from '../../../runtime/base/index.js';
-import type { CommandContext } from './command.js';
-import { keyOf } from './key-argument.js';
-import { asBytes } from './with-store.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { parseTupleKey, spanFrom, tuplesFrom } from '../../../api/level/index.ts';
+import { usageError } from '../../../runtime/base/index.ts';
+import type { CommandContext } from './command.ts';
+import { keyOf } from './key-argument.ts';
+import { asBytes } from './with-store.ts';
 
 export interface StoreRange {
   readonly gte?: Uint8Array;

@@ -1,14 +1,14 @@
 /** Keeps the commands that write single keys from breaking a collection. */
-import type { Themis } from '../../../api/database/index.js';
+import type { Themis } from '../../../api/database/index.ts';
 import {
   placeOf,
   prefixOfApplication,
   readDefinitions,
   UntypedCollection,
-} from '../../../modules/collection/index.js';
-import { type ThemisError, usageError } from '../../../runtime/base/index.js';
-import type { CommandContext } from './command.js';
-import { asBytes } from './with-store.js';
+} from '../../../modules/collection/index.ts';
+import { type ThemisError, usageError } from '../../../runtime/base/index.ts';
+import type { CommandContext } from './command.ts';
+import { asBytes } from './with-store.ts';
 
 /** Throws THEMIS_USAGE for a key of a collection. */
 export async function checkRawPut(

@@ -1,5 +1,5 @@
 /** Whole files through the file system port. */
-import { type FileSystem, withFile } from '../../../runtime/io/index.js';
+import { type FileSystem, withFile } from '../../../runtime/io/index.ts';
 
 const growthBytes = 64 * 1024;
 

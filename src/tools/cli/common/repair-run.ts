@@ -5,15 +5,15 @@
  *   Repairing  ██████░░░░░░  34 of 120 values, 40 MiB of 150 MiB  87 MiB/s  1.3 s left
  */
 
-import type { Themis } from '../../../api/database/index.js';
-import { countText, escapedLine, plural, untilAborted } from '../../../runtime/base/index.js';
-import type { RepairJob, RepairRequest } from '../../../storage/blob/index.js';
-import { startProgress } from '../text/progress.js';
-import { bytesText, durationText, throughputText } from '../text/units-text.js';
-import type { Answer, CommandContext } from './command.js';
-import { exitCodes } from './exit-codes.js';
-import { namedKey, statOf } from './key-argument.js';
-import { withStore } from './with-store.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { countText, escapedLine, plural, untilAborted } from '../../../runtime/base/index.ts';
+import type { RepairJob, RepairRequest } from '../../../storage/blob/index.ts';
+import { startProgress } from '../text/progress.ts';
+import { bytesText, durationText, throughputText } from '../text/units-text.ts';
+import type { Answer, CommandContext } from './command.ts';
+import { exitCodes } from './exit-codes.ts';
+import { namedKey, statOf } from './key-argument.ts';
+import { withStore } from './with-store.ts';
 
 interface RepairResult {
   readonly job: RepairJob;

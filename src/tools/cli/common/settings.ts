@@ -13,11 +13,11 @@ import {
   must,
   ThemisError,
   usageError,
-} from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
-import { environmentName, type Flag, type FlagValue, flagName, parseFlag } from './flag.js';
-import { readWholeFile } from './read-file.js';
-import { didYouMean } from './suggestion.js';
+} from '../../../runtime/base/index.ts';
+import type { FileSystem } from '../../../runtime/io/index.ts';
+import { environmentName, type Flag, type FlagValue, flagName, parseFlag } from './flag.ts';
+import { readWholeFile } from './read-file.ts';
+import { didYouMean } from './suggestion.ts';
 
 export type SettingSource = 'default' | 'file' | 'environment' | 'flag';
 

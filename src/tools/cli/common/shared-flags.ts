@@ -1,7 +1,7 @@
 /** Arguments and flags that several commands share. */
-import type { CommandArgument } from './command.js';
-import { textEncodings } from './encoding.js';
-import type { Flag } from './flag.js';
+import type { CommandArgument } from './command.ts';
+import { textEncodings } from './encoding.ts';
+import type { Flag } from './flag.ts';
 
 export const keyArgument: CommandArgument = {
   name: 'key',

@@ -1,5 +1,5 @@
 /** "Did you mean": the suffix of a message about an unknown word. */
-import { nearestWord } from '../../../runtime/config/index.js';
+import { nearestWord } from '../../../runtime/config/index.ts';
 
 /** ` (did you mean "limit"?)`, or nothing when no known word is near. */
 export function didYouMean(typed: string, known: readonly string[]): string {

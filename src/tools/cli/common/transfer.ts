@@ -4,10 +4,10 @@
  *   Storing  ████████░░░░░░░░  1.2 GiB of 2 GiB  350 MiB/s  2.3 s left
  */
 
-import { startProgress } from '../text/progress.js';
-import { bytesText, durationText, throughputText } from '../text/units-text.js';
-import type { CommandContext } from './command.js';
-import { throwIfAborted } from './with-store.js';
+import { startProgress } from '../text/progress.ts';
+import { bytesText, durationText, throughputText } from '../text/units-text.ts';
+import type { CommandContext } from './command.ts';
+import { throwIfAborted } from './with-store.ts';
 
 /** Passes chunks through. `bytes` gives the bytes transferred so far. */
 export function countedChunks(

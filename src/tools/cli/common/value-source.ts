@@ -1,7 +1,7 @@
 /** Sources of values that are too long for memory: a file or stdin, in chunks. */
-import { MiB, untilAborted, usageError } from '../../../runtime/base/index.js';
-import { absolute, type CommandContext } from './command.js';
-import { throwIfAborted } from './with-store.js';
+import { MiB, untilAborted, usageError } from '../../../runtime/base/index.ts';
+import { absolute, type CommandContext } from './command.ts';
+import { throwIfAborted } from './with-store.ts';
 
 const chunkBytes = 1 * MiB;
 

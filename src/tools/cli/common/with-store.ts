@@ -1,21 +1,21 @@
 /** Opens the store that a command names, runs something on it, and always closes it again. */
 import { once } from 'node:events';
-import type { Themis } from '../../../api/database/index.js';
-import { Deadline } from '../../../network/resilience/index.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { Deadline } from '../../../network/resilience/index.ts';
 import {
   codeOf,
   isThemisError,
   messageOf,
   ThemisError,
   usageError,
-} from '../../../runtime/base/index.js';
-import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
-import { type FileSystem, unlessRefused, withHandle } from '../../../runtime/io/index.js';
-import { certificatesOf } from './certificates-of.js';
-import { absolute, type CommandContext } from './command.js';
-import { engineFlags, engineOptions } from './engine-flags.js';
-import { flagName } from './flag.js';
-import { dirFlag } from './global-flags.js';
+} from '../../../runtime/base/index.ts';
+import { archiveOptionNames, limits } from '../../../runtime/config/index.ts';
+import { type FileSystem, unlessRefused, withHandle } from '../../../runtime/io/index.ts';
+import { certificatesOf } from './certificates-of.ts';
+import { absolute, type CommandContext } from './command.ts';
+import { engineFlags, engineOptions } from './engine-flags.ts';
+import { flagName } from './flag.ts';
+import { dirFlag } from './global-flags.ts';
 
 /** Keys and values of the command line are bytes. */
 export const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
@@ -120,7 +120,7 @@ export async function queryStore<T>(
 
 /** Loaded on demand, like the engine. */
 async function wouldMigrate(fileSystem: FileSystem, folder: string): Promise<boolean> {
-  const { needsMigration } = await import('../../../store/core/folder/migrations.js');
+  const { needsMigration } = await import('../../../store/core/folder/migrations.ts');
   return needsMigration(fileSystem, folder);
 }
 
@@ -228,7 +228,7 @@ async function opened(
 
 /** The folder names its archive, but has neither the credentials nor the key. */
 async function noteUnshipped({ terminal }: CommandContext, folder: string): Promise<void> {
-  const { ArchiveNote } = await import('../../../store/core/folder/archive-note.js');
+  const { ArchiveNote } = await import('../../../store/core/folder/archive-note.ts');
   const archive = new ArchiveNote(folder).read();
   if (archive === null) return;
   const when = 'at the next open of the store; to ship them now, give --archive';

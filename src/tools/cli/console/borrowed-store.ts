@@ -1,7 +1,7 @@
 /** Keeps a store open only while somebody uses it, so that its folder is free between requests. */
-import type { Themis } from '../../../api/database/index.js';
-import { harmless } from '../../../runtime/base/index.js';
-import type { StoreBorrower } from '../../console/index.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { harmless } from '../../../runtime/base/index.ts';
+import type { StoreBorrower } from '../../console/index.ts';
 
 /** One open of the store, shared by the uses that overlap. */
 interface StoreLoan {

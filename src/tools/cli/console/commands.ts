@@ -1,7 +1,7 @@
 /** The command `themis console` as data. */
-import { command } from '../common/define-command.js';
-import type { Flag } from '../common/flag.js';
-import { connectionFlags } from '../common/shared-flags.js';
+import { command } from '../common/define-command.ts';
+import type { Flag } from '../common/flag.ts';
+import { connectionFlags } from '../common/shared-flags.ts';
 
 export const consolePortFlag: Flag = {
   key: 'port',
@@ -11,7 +11,7 @@ export const consolePortFlag: Flag = {
   description: 'the port of the console on 127.0.0.1 (default: a free one)',
 };
 
-export const consoleCommand = command('console', async () => (await import('./run.js')).run, {
+export const consoleCommand = command('console', async () => (await import('./run.ts')).run, {
   summary: 'look at a cluster or a store in a browser, and act on it',
   about:
     'Serves a web page on 127.0.0.1 until Ctrl-C, and prints its address with a token that works ' +

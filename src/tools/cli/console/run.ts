@@ -1,11 +1,11 @@
 /** themis console: serves the page until a signal. */
 
-import { harmless } from '../../../runtime/base/index.js';
-import { type ConsoleTarget, serveConsole } from '../../console/index.js';
-import { rangeOfWords } from '../collection/records.js';
-import type { CommandContext } from '../common/command.js';
-import { untilSignal } from '../common/with-store.js';
-import { withTarget } from './targets.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import { type ConsoleTarget, serveConsole } from '../../console/index.ts';
+import { rangeOfWords } from '../collection/records.ts';
+import type { CommandContext } from '../common/command.ts';
+import { untilSignal } from '../common/with-store.ts';
+import { withTarget } from './targets.ts';
 
 /** Calls to a cluster without a majority may hang for a long time. */
 const closeMsMax = 10_000;

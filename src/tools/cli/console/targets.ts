@@ -1,17 +1,17 @@
 /** The cluster or store behind a console; both reconnect after an outage. */
 
-import { observeCluster } from '../../../api/client/index.js';
-import type { Themis } from '../../../api/database/index.js';
-import { CertificateFolder, Confinement, roles } from '../../../network/security/index.js';
-import { harmless, isThemisError, untilAborted } from '../../../runtime/base/index.js';
-import { backgroundFilesOver } from '../../../runtime/io/index.js';
-import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
-import { drain } from '../cluster/change.js';
-import { changeCluster, fenceNode } from '../cluster/change-requests.js';
-import { certificatesOf } from '../common/certificates-of.js';
-import type { CommandContext } from '../common/command.js';
-import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
-import { borrowingFrom } from './borrowed-store.js';
+import { observeCluster } from '../../../api/client/index.ts';
+import type { Themis } from '../../../api/database/index.ts';
+import { CertificateFolder, Confinement, roles } from '../../../network/security/index.ts';
+import { harmless, isThemisError, untilAborted } from '../../../runtime/base/index.ts';
+import { backgroundFilesOver } from '../../../runtime/io/index.ts';
+import type { ClusterControl, ConsoleTarget } from '../../console/index.ts';
+import { drain } from '../cluster/change.ts';
+import { changeCluster, fenceNode } from '../cluster/change-requests.ts';
+import { certificatesOf } from '../common/certificates-of.ts';
+import type { CommandContext } from '../common/command.ts';
+import { endpointsOf, storeFolder, withStore } from '../common/with-store.ts';
+import { borrowingFrom } from './borrowed-store.ts';
 
 type TargetUse = (target: ConsoleTarget) => Promise<void>;
 

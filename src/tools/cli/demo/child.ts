@@ -1,9 +1,9 @@
 /** Runs this command line in a child process, which Ctrl-C kills. */
-import { ThemisError } from '../../../runtime/base/index.js';
-import { isWindows } from '../../../runtime/io/index.js';
-import { ChildProgram } from '../../chaos/index.js';
-import type { CommandContext } from '../common/command.js';
-import { throwIfAborted } from '../common/with-store.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { isWindows } from '../../../runtime/io/index.ts';
+import { ChildProgram } from '../../chaos/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { throwIfAborted } from '../common/with-store.ts';
 
 export class Child extends ChildProgram {
   readonly #signal: AbortSignal;

@@ -1,13 +1,13 @@
 /** Act 2: a writing process is killed, and every write that it saw acknowledged must be there. */
 
-import { countText, plural } from '../../../runtime/base/index.js';
-import { seededRandom } from '../../../runtime/io/index.js';
-import { demoEngineFlags } from '../common/engine-flags.js';
-import { settingWords } from '../common/settings.js';
-import { durationText } from '../text/units-text.js';
-import { Child } from './child.js';
-import { onStore, type Scene, say } from './scene.js';
-import { workerCount, workerWrite } from './writer.js';
+import { countText, plural } from '../../../runtime/base/index.ts';
+import { seededRandom } from '../../../runtime/io/index.ts';
+import { demoEngineFlags } from '../common/engine-flags.ts';
+import { settingWords } from '../common/settings.ts';
+import { durationText } from '../text/units-text.ts';
+import { Child } from './child.ts';
+import { onStore, type Scene, say } from './scene.ts';
+import { workerCount, workerWrite } from './writer.ts';
 
 const kills = 3;
 const shareOfBudget = 0.05;

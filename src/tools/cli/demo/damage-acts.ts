@@ -3,21 +3,21 @@
  * deletes one device and flips bits on another; then replaces the first with an empty folder.
  */
 import { join, relative } from 'node:path';
-import type { Themis } from '../../../api/database/index.js';
-import { countText, inParallel, must, plural, ThemisError } from '../../../runtime/base/index.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { countText, inParallel, must, plural, ThemisError } from '../../../runtime/base/index.ts';
 import {
   type FileSystem,
   type RandomStream,
   seededRandom,
   withFile,
-} from '../../../runtime/io/index.js';
-import { portableKernel } from '../../../runtime/kernel/index.js';
-import { tableName, tablesIn } from '../../../storage/tables/index.js';
-import type { DeviceStatus } from '../../../store/contract/index.js';
-import { throwIfAborted } from '../common/with-store.js';
-import { bytesText, durationText } from '../text/units-text.js';
-import { byteValues } from './ledger.js';
-import { now, onStore, type Scene, say, waitFor } from './scene.js';
+} from '../../../runtime/io/index.ts';
+import { portableKernel } from '../../../runtime/kernel/index.ts';
+import { tableName, tablesIn } from '../../../storage/tables/index.ts';
+import type { DeviceStatus } from '../../../store/contract/index.ts';
+import { throwIfAborted } from '../common/with-store.ts';
+import { bytesText, durationText } from '../text/units-text.ts';
+import { byteValues } from './ledger.ts';
+import { now, onStore, type Scene, say, waitFor } from './scene.ts';
 
 export async function rotAct(scene: Scene) {
   const { context, folder } = scene;

@@ -3,9 +3,9 @@
  * in flight at a crash may or may not survive; the first read settles which.
  */
 import { hash } from 'node:crypto';
-import type { Themis } from '../../../api/database/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { throwIfAborted } from '../common/with-store.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { throwIfAborted } from '../common/with-store.ts';
 
 /** Null for a key that is not there. */
 type Digest = string | null;

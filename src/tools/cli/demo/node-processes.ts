@@ -1,12 +1,12 @@
 /** Nodes of a cluster as processes of this command line: on loopback, with mutual TLS. */
 
 import { join } from 'node:path';
-import { Deferred, inParallel, must } from '../../../runtime/base/index.js';
-import { freePorts } from '../../chaos/index.js';
-import type { CommandContext } from '../common/command.js';
-import { settingWords } from '../common/settings.js';
-import { nodeEngineFlags } from '../node/flags.js';
-import { Child } from './child.js';
+import { Deferred, inParallel, must } from '../../../runtime/base/index.ts';
+import { freePorts } from '../../chaos/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { settingWords } from '../common/settings.ts';
+import { nodeEngineFlags } from '../node/flags.ts';
+import { Child } from './child.ts';
 
 const host = '127.0.0.1';
 const zones = 'abc';

@@ -3,13 +3,13 @@
  * and comes back with an empty folder.
  */
 import { dirname, join } from 'node:path';
-import type { Themis } from '../../../api/database/index.js';
-import { harmless, inParallel, isThemisError, must, plural } from '../../../runtime/base/index.js';
-import { withHandle } from '../../../runtime/io/index.js';
-import { durationText } from '../text/units-text.js';
-import { byteValues, Ledger } from './ledger.js';
-import { NodeProcesses } from './node-processes.js';
-import { now, type Scene, say, waitFor } from './scene.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { harmless, inParallel, isThemisError, must, plural } from '../../../runtime/base/index.ts';
+import { withHandle } from '../../../runtime/io/index.ts';
+import { durationText } from '../text/units-text.ts';
+import { byteValues, Ledger } from './ledger.ts';
+import { NodeProcesses } from './node-processes.ts';
+import { now, type Scene, say, waitFor } from './scene.ts';
 
 const writers = 32;
 const keysPerWriter = 64;

@@ -5,20 +5,20 @@
  * says otherwise. It damages files on purpose, so it never starts in a folder with content.
  */
 import { dirname, join } from 'node:path';
-import { must, usageError } from '../../../runtime/base/index.js';
-import { type FileSystem, packageFolder } from '../../../runtime/io/index.js';
-import { absolute, type CommandContext } from '../common/command.js';
-import { exitCodeOf, exitCodes } from '../common/exit-codes.js';
-import { renderPairs } from '../text/table.js';
-import { bytesText, durationText } from '../text/units-text.js';
-import { crashAct } from './crash-act.js';
-import { healAct, rotAct } from './damage-acts.js';
-import { Ledger } from './ledger.js';
-import type { NodeProcesses } from './node-processes.js';
-import { nodesAct, onNodes } from './nodes-act.js';
-import { now, onStore, type Scene, say } from './scene.js';
-import { stay } from './stay.js';
-import { storeAct } from './store-act.js';
+import { must, usageError } from '../../../runtime/base/index.ts';
+import { type FileSystem, packageFolder } from '../../../runtime/io/index.ts';
+import { absolute, type CommandContext } from '../common/command.ts';
+import { exitCodeOf, exitCodes } from '../common/exit-codes.ts';
+import { renderPairs } from '../text/table.ts';
+import { bytesText, durationText } from '../text/units-text.ts';
+import { crashAct } from './crash-act.ts';
+import { healAct, rotAct } from './damage-acts.ts';
+import { Ledger } from './ledger.ts';
+import type { NodeProcesses } from './node-processes.ts';
+import { nodesAct, onNodes } from './nodes-act.ts';
+import { now, onStore, type Scene, say } from './scene.ts';
+import { stay } from './stay.ts';
+import { storeAct } from './store-act.ts';
 
 export async function run(context: CommandContext): Promise<void> {
   const { settings, environment } = context;

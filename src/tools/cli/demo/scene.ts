@@ -1,12 +1,12 @@
 /** State and helpers that the acts of the demo share. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { pause, withHandle } from '../../../runtime/io/index.js';
-import type { CommandContext } from '../common/command.js';
-import { engineOptions } from '../common/engine-flags.js';
-import { throwIfAborted } from '../common/with-store.js';
-import type { Ledger } from './ledger.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { pause, withHandle } from '../../../runtime/io/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { engineOptions } from '../common/engine-flags.ts';
+import { throwIfAborted } from '../common/with-store.ts';
+import type { Ledger } from './ledger.ts';
 
 export interface Scene {
   readonly context: CommandContext;

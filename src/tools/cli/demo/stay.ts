@@ -1,15 +1,15 @@
 /** The end of the demo: its nodes serve a light load, with a console, until a signal. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { Deferred, isThemisError } from '../../../runtime/base/index.js';
-import { pause, seededRandom, withHandle } from '../../../runtime/io/index.js';
-import { settingWords } from '../common/settings.js';
-import { untilSignal } from '../common/with-store.js';
-import { consolePortFlag } from '../console/commands.js';
-import { renderTable } from '../text/table.js';
-import { Child } from './child.js';
-import type { NodeProcesses } from './node-processes.js';
-import { type Scene, say } from './scene.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { Deferred, isThemisError } from '../../../runtime/base/index.ts';
+import { pause, seededRandom, withHandle } from '../../../runtime/io/index.ts';
+import { settingWords } from '../common/settings.ts';
+import { untilSignal } from '../common/with-store.ts';
+import { consolePortFlag } from '../console/commands.ts';
+import { renderTable } from '../text/table.ts';
+import { Child } from './child.ts';
+import type { NodeProcesses } from './node-processes.ts';
+import { type Scene, say } from './scene.ts';
 
 export async function stay(scene: Scene, nodes: NodeProcesses): Promise<void> {
   const { context } = scene;

@@ -3,14 +3,14 @@
  * concurrently. The ledger records every acknowledgement.
  */
 import { join } from 'node:path';
-import type { Themis } from '../../../api/database/index.js';
-import { countText, inParallel, MiB, plural } from '../../../runtime/base/index.js';
-import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
-import { readWholeFile } from '../common/read-file.js';
-import { LatencyRecorder } from '../text/latency.js';
-import { bytesText, durationText, rateText } from '../text/units-text.js';
-import { byteValues } from './ledger.js';
-import { now, type Scene, say } from './scene.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { countText, inParallel, MiB, plural } from '../../../runtime/base/index.ts';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.ts';
+import { readWholeFile } from '../common/read-file.ts';
+import { LatencyRecorder } from '../text/latency.ts';
+import { bytesText, durationText, rateText } from '../text/units-text.ts';
+import { byteValues } from './ledger.ts';
+import { now, type Scene, say } from './scene.ts';
 
 /** Package managers link folders into cycles. */
 const depthMax = 24;

@@ -6,10 +6,10 @@
  * worker has at most one unreported write.
  */
 import { createHash } from 'node:crypto';
-import { inParallel, KiB, must } from '../../../runtime/base/index.js';
-import type { CommandContext } from '../common/command.js';
-import { throwIfAborted, withStore } from '../common/with-store.js';
-import { byteValues } from './ledger.js';
+import { inParallel, KiB, must } from '../../../runtime/base/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { throwIfAborted, withStore } from '../common/with-store.ts';
+import { byteValues } from './ledger.ts';
 
 export const workerCount = 32;
 const slotsPerWorker = 64;

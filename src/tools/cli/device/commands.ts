@@ -1,9 +1,9 @@
 /** The commands `themis device ...`, and those that repair and scrub devices, as data. */
-import type { Command, CommandArgument } from '../common/command.js';
-import { command, storeCommand } from '../common/define-command.js';
-import { engineFlags } from '../common/engine-flags.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { forceFlag, keyArgument, keyEncodingFlag } from '../common/shared-flags.js';
+import type { Command, CommandArgument } from '../common/command.ts';
+import { command, storeCommand } from '../common/define-command.ts';
+import { engineFlags } from '../common/engine-flags.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { forceFlag, keyArgument, keyEncodingFlag } from '../common/shared-flags.ts';
 
 const numberArgument: CommandArgument = {
   name: 'number',
@@ -15,7 +15,7 @@ const pathArgument: CommandArgument = {
   description: 'an empty folder, best on a drive of its own',
 };
 
-const list = storeCommand('device list', async () => (await import('./run.js')).list, {
+const list = storeCommand('device list', async () => (await import('./run.ts')).list, {
   summary: 'list the folders that hold large values',
   about:
     'Shows each device: its state, what it holds and what is free, and why it is not healthy. ' +
@@ -26,7 +26,7 @@ const list = storeCommand('device list', async () => (await import('./run.js')).
   ],
 });
 
-const add = storeCommand('device add', async () => (await import('./run.js')).add, {
+const add = storeCommand('device add', async () => (await import('./run.ts')).add, {
   summary: 'make an empty folder a device, or a spare',
   about:
     'Makes an empty folder a device of the store, which remembers it from then on. New values ' +
@@ -40,7 +40,7 @@ const add = storeCommand('device add', async () => (await import('./run.js')).ad
   ],
 });
 
-const replace = storeCommand('device replace', async () => (await import('./run.js')).replace, {
+const replace = storeCommand('device replace', async () => (await import('./run.ts')).replace, {
   summary: 'put an empty folder in the place of a device',
   about:
     'Puts an empty folder in the place of a device and rebuilds the old fragments on it, ' +
@@ -54,7 +54,7 @@ const replace = storeCommand('device replace', async () => (await import('./run.
   ],
 });
 
-const remove = storeCommand('device remove', async () => (await import('./run.js')).remove, {
+const remove = storeCommand('device remove', async () => (await import('./run.ts')).remove, {
   summary: 'take a device out of the store',
   about:
     'Removes a device and rebuilds its fragments on the others. Its folder stays as it is. ' +
@@ -68,7 +68,7 @@ const remove = storeCommand('device remove', async () => (await import('./run.js
   ],
 });
 
-const takeOver = command('device take-over', async () => (await import('./take-over.js')).run, {
+const takeOver = command('device take-over', async () => (await import('./take-over.ts')).run, {
   summary: 'make this copy of a store the owner of its devices',
   about:
     'A copy of a data folder shares the devices outside it, and its linked subfolders, with the ' +
@@ -83,7 +83,7 @@ const takeOver = command('device take-over', async () => (await import('./take-o
   exits: [exitCodes.unhealthy],
 });
 
-const scrub = storeCommand('scrub', async () => (await import('../common/repair-run.js')).scrub, {
+const scrub = storeCommand('scrub', async () => (await import('../common/repair-run.ts')).scrub, {
   summary: 'read and verify all large values, and repair what is damaged',
   about:
     'Reads every fragment on every device at full speed, compares it with the digest in the log, ' +
@@ -99,7 +99,7 @@ const scrub = storeCommand('scrub', async () => (await import('../common/repair-
 
 const repair = storeCommand(
   'repair',
-  async () => (await import('../common/repair-run.js')).repair,
+  async () => (await import('../common/repair-run.ts')).repair,
   {
     summary: 'rebuild missing fragments now',
     about:

@@ -1,15 +1,15 @@
 /** themis device list, add, replace and remove. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { must, plural, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { redundancyOf } from '../../../runtime/config/index.js';
-import { codeOfRedundancy } from '../../../storage/blob/index.js';
-import type { DeviceStatus } from '../../../store/contract/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { repairAnswer, runRepair } from '../common/repair-run.js';
-import { queryStore, withStore } from '../common/with-store.js';
-import { deviceTable, sharedDriveText, surveyed } from '../text/device-text.js';
-import { wrap } from '../text/text-width.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { must, plural, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { redundancyOf } from '../../../runtime/config/index.ts';
+import { codeOfRedundancy } from '../../../storage/blob/index.ts';
+import type { DeviceStatus } from '../../../store/contract/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { repairAnswer, runRepair } from '../common/repair-run.ts';
+import { queryStore, withStore } from '../common/with-store.ts';
+import { deviceTable, sharedDriveText, surveyed } from '../text/device-text.ts';
+import { wrap } from '../text/text-width.ts';
 
 const noteWidthMax = 100;
 

@@ -1,9 +1,9 @@
 /** themis device take-over */
-import { pinnedIn } from '../../../runtime/io/index.js';
-import { takeOverFolder } from '../../../store/core/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { storeFolder } from '../common/with-store.js';
+import { pinnedIn } from '../../../runtime/io/index.ts';
+import { takeOverFolder } from '../../../store/core/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { storeFolder } from '../common/with-store.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { settings } = context;

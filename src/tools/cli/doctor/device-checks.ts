@@ -5,18 +5,18 @@
  * A fragment with a damaged header goes unnoticed here, because nothing else records its position.
  * A scrub detects it, by comparing with the manifests.
  */
-import { codeOf, countText, messageOf, plural } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import { codeOf, countText, messageOf, plural } from '../../../runtime/base/index.ts';
+import type { FileSystem } from '../../../runtime/io/index.ts';
+import type { Kernel } from '../../../runtime/kernel/index.ts';
 import {
   checkVolumes,
   type DeviceRow,
   readTable,
   recognizeFolder,
   whyNotOwn,
-} from '../../../storage/device/index.js';
-import { bytesText } from '../text/units-text.js';
-import { type Finding, fail, good, warn } from './finding.js';
+} from '../../../storage/device/index.ts';
+import { bytesText } from '../text/units-text.ts';
+import { type Finding, fail, good, warn } from './finding.ts';
 
 export interface DeviceCheck {
   /** An overlay that discards all writes. */

@@ -1,11 +1,11 @@
 /** The doctor's disk checks: file system, free space, and the cost of a sync. */
-import { GiB, MiB } from '../../../runtime/base/index.js';
-import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
-import type { CommandContext } from '../common/command.js';
-import { readWholeFile } from '../common/read-file.js';
-import { bytesText, durationText } from '../text/units-text.js';
-import { type Finding, fail, good, warn } from './finding.js';
-import { measureSyncs, type SyncCost } from './sync-cost.js';
+import { GiB, MiB } from '../../../runtime/base/index.ts';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { readWholeFile } from '../common/read-file.ts';
+import { bytesText, durationText } from '../text/units-text.ts';
+import { type Finding, fail, good, warn } from './finding.ts';
+import { measureSyncs, type SyncCost } from './sync-cost.ts';
 
 const freeBytesFail = 256 * MiB;
 const freeBytesWarn = 2 * GiB;

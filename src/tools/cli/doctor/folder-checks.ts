@@ -19,26 +19,26 @@ import {
   findCluster,
   nodeFolder,
   surveyReplicas,
-} from '../../../cluster/member/index.js';
-import { readNodeFile, shardFolder } from '../../../cluster/replica/index.js';
-import { codeOf, countText, messageOf, must, plural } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+} from '../../../cluster/member/index.ts';
+import { readNodeFile, shardFolder } from '../../../cluster/replica/index.ts';
+import { codeOf, countText, messageOf, must, plural } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 import {
   alignedBytes,
   type FileSystem,
   seededRandom,
   unchangedFiles,
   withHandle,
-} from '../../../runtime/io/index.js';
-import { type LoadedKernel, loadKernel } from '../../../runtime/kernel/index.js';
-import { auditLevelDb } from '../../../storage/tables/index.js';
+} from '../../../runtime/io/index.ts';
+import { type LoadedKernel, loadKernel } from '../../../runtime/kernel/index.ts';
+import { auditLevelDb } from '../../../storage/tables/index.ts';
 import {
   type Identity,
   type LogIdentity,
   readSuperblock,
   recoverLog,
   segmentBytesOf,
-} from '../../../storage/wal/index.js';
+} from '../../../storage/wal/index.ts';
 import {
   acquireFolderLock,
   acquireReadLock,
@@ -49,12 +49,12 @@ import {
   inspectFolder,
   migrateInMemory,
   openFolder,
-} from '../../../store/core/index.js';
-import type { CommandContext } from '../common/command.js';
-import { kindOfFolder } from '../common/with-store.js';
-import { bytesText } from '../text/units-text.js';
-import { checkDevices } from './device-checks.js';
-import { type Finding, fail, good, warn } from './finding.js';
+} from '../../../store/core/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { kindOfFolder } from '../common/with-store.ts';
+import { bytesText } from '../text/units-text.ts';
+import { checkDevices } from './device-checks.ts';
+import { type Finding, fail, good, warn } from './finding.ts';
 
 /** Blocks the event loop, so from here on a signal exits the process at once. */
 export async function examineFolder(context: CommandContext, folder: string): Promise<Finding[]> {

@@ -1,16 +1,16 @@
 /** The doctor's machine checks: Node.js, processors, memory, thread pool, kernel. */
 import { availableParallelism } from 'node:os';
-import { GiB, plural } from '../../../runtime/base/index.js';
-import { memoryBytes } from '../../../runtime/config/index.js';
+import { GiB, plural } from '../../../runtime/base/index.ts';
+import { memoryBytes } from '../../../runtime/config/index.ts';
 import {
   howToBuild,
   isAddonBroken,
   loadCodingKernel,
   loadKernel,
-} from '../../../runtime/kernel/index.js';
-import type { CommandContext } from '../common/command.js';
-import { bytesText } from '../text/units-text.js';
-import { type Finding, fail, good, warn } from './finding.js';
+} from '../../../runtime/kernel/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { bytesText } from '../text/units-text.ts';
+import { type Finding, fail, good, warn } from './finding.ts';
 
 const memoryBytesWarn = 1 * GiB;
 const uvThreadsDefault = 4;

@@ -1,15 +1,15 @@
 /** themis doctor: findings about the machine and, with --dir, about a store. */
 
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { kindOfFolder, throwIfAborted } from '../common/with-store.js';
-import { escapedText } from '../text/escapes.js';
-import type { Style } from '../text/style.js';
-import { pad, textWidth, wrap } from '../text/text-width.js';
-import { examineDisk } from './disk.js';
-import { type Finding, type Verdict, worst } from './finding.js';
-import { examineFolder } from './folder-checks.js';
-import { examineMachine } from './machine.js';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { kindOfFolder, throwIfAborted } from '../common/with-store.ts';
+import { escapedText } from '../text/escapes.ts';
+import type { Style } from '../text/style.ts';
+import { pad, textWidth, wrap } from '../text/text-width.ts';
+import { examineDisk } from './disk.ts';
+import { type Finding, type Verdict, worst } from './finding.ts';
+import { examineFolder } from './folder-checks.ts';
+import { examineMachine } from './machine.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { settings, environment, terminal } = context;

@@ -9,16 +9,16 @@
  * pays for allocation. It lies in the folder asked for and is removed again.
  */
 import { join } from 'node:path';
-import { KiB, messageOf } from '../../../runtime/base/index.js';
+import { KiB, messageOf } from '../../../runtime/base/index.ts';
 import {
   alignedBytes,
   type FileHandle,
   setImmediate,
   writeSmallFile,
-} from '../../../runtime/io/index.js';
-import type { CommandContext } from '../common/command.js';
-import { throwIfAborted } from '../common/with-store.js';
-import { LatencyRecorder } from '../text/latency.js';
+} from '../../../runtime/io/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { throwIfAborted } from '../common/with-store.ts';
+import { LatencyRecorder } from '../text/latency.ts';
 
 const modes = { direct: 'direct', dsync: 'dsync', fdatasync: 'none' } as const;
 export type MeasuredMode = keyof typeof modes;

@@ -1,9 +1,9 @@
 /** The commands `themis lease ...`, as data. */
-import type { Command } from '../common/command.js';
-import { dataCommand } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
+import type { Command } from '../common/command.ts';
+import { dataCommand } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
 
-const list = dataCommand('lease list', async () => (await import('./run.js')).list, {
+const list = dataCommand('lease list', async () => (await import('./run.ts')).list, {
   summary: 'list the leases that are held or waited for',
   about:
     'Shows each lease with its holder and token, the time until it expires without a renewal, ' +
@@ -14,7 +14,7 @@ const list = dataCommand('lease list', async () => (await import('./run.js')).li
   ],
 });
 
-const show = dataCommand('lease show', async () => (await import('./run.js')).show, {
+const show = dataCommand('lease show', async () => (await import('./run.ts')).show, {
   summary: 'show the holder of one lease',
   about:
     'Shows the holder of one lease, its token, the time until it expires without a renewal, and ' +

@@ -1,10 +1,10 @@
 /** themis lease list and show. */
 
-import type { LeaseStatus } from '../../../protocols/leases/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { queryStore } from '../common/with-store.js';
-import { renderTable } from '../text/table.js';
+import type { LeaseStatus } from '../../../protocols/leases/index.ts';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { queryStore } from '../common/with-store.ts';
+import { renderTable } from '../text/table.ts';
 
 const columns = ['NAME', 'HOLDER', 'TOKEN', 'EXPIRES IN', 'WAITING'];
 

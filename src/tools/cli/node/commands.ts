@@ -1,11 +1,11 @@
 /** The commands for running a long-lived node, as data. */
 
-import type { Command } from '../common/command.js';
-import { command } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { nodeFlags } from './flags.js';
+import type { Command } from '../common/command.ts';
+import { command } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { nodeFlags } from './flags.ts';
 
-const node = command('node', async () => (await import('./run.js')).run, {
+const node = command('node', async () => (await import('./run.ts')).run, {
   summary: 'run one node of a cluster',
   about:
     'Runs a node until it gets a signal. Nodes with empty folders and the same --peers create a ' +
@@ -43,7 +43,7 @@ const config: Command = {
   ],
   exits: [exitCodes.ok, exitCodes.usage],
   isOfNode: true,
-  load: async () => (await import('./config.js')).run,
+  load: async () => (await import('./config.ts')).run,
 };
 
 export const nodeCommands: readonly Command[] = [node, config];

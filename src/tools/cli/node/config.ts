@@ -1,10 +1,10 @@
 /** themis config: every setting of a node, and where its value comes from. */
-import { withoutSecrets } from '../../../runtime/base/index.js';
-import { validateOptions } from '../../../runtime/config/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { dirFlag } from '../common/global-flags.js';
-import { renderTable } from '../text/table.js';
-import { nodeFlags } from './flags.js';
+import { withoutSecrets } from '../../../runtime/base/index.ts';
+import { validateOptions } from '../../../runtime/config/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { dirFlag } from '../common/global-flags.ts';
+import { renderTable } from '../text/table.ts';
+import { nodeFlags } from './flags.ts';
 
 export async function run({ settings }: CommandContext): Promise<Answer> {
   const slo = settings.text('slo');

@@ -1,9 +1,9 @@
 /** Flags of a node for failover, and the options that they set. */
 import { resolve } from 'node:path';
-import type { NodeOptions } from '../../../cluster/member/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Flag } from '../common/flag.js';
-import type { Settings } from '../common/settings.js';
+import type { NodeOptions } from '../../../cluster/member/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Flag } from '../common/flag.ts';
+import type { Settings } from '../common/settings.ts';
 
 const seconds = { kind: 'number', isWhole: false } as const;
 const silence = { ...seconds, min: limits.silenceSecondsMin, max: limits.silenceSecondsMax };

@@ -1,11 +1,11 @@
 /** Flags of a node, including the engine options that a cluster lets each node choose. */
 
-import { eventLevels } from '../../../runtime/base/index.js';
-import { limits, nodeOptionNames, optionTable } from '../../../runtime/config/index.js';
-import { flagOf } from '../common/engine-flags.js';
-import type { Flag } from '../common/flag.js';
-import { insecureFlag } from '../common/shared-flags.js';
-import { failoverFlags } from './failover-flags.js';
+import { eventLevels } from '../../../runtime/base/index.ts';
+import { limits, nodeOptionNames, optionTable } from '../../../runtime/config/index.ts';
+import { flagOf } from '../common/engine-flags.ts';
+import type { Flag } from '../common/flag.ts';
+import { insecureFlag } from '../common/shared-flags.ts';
+import { failoverFlags } from './failover-flags.ts';
 
 export const nodeEngineFlags: readonly Flag[] = optionTable
   .filter(({ name }) => nodeOptionNames.some((own) => own === name))

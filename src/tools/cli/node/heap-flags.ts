@@ -3,7 +3,7 @@
  * garbage, so by default V8 collects all of it every few seconds, and wakes helper threads for each
  * scavenge. Flags apply to the whole process, so `startNode` in an application sets none.
  */
-import { GiB } from '../../../runtime/base/index.js';
+import { GiB } from '../../../runtime/base/index.ts';
 
 /** A smaller container has no room for heaps of four times their live size. */
 const growingMemoryBytesMin = 1 * GiB;

@@ -3,14 +3,14 @@
  * configuration file that every other source overrides.
  */
 import { join } from 'node:path';
-import type { NodeOptions } from '../../../cluster/member/index.js';
-import { readNodeFile } from '../../../cluster/replica/index.js';
-import { invalid, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
-import { loadKernel } from '../../../runtime/kernel/index.js';
-import { ArchiveNote, areCopies } from '../../../store/core/index.js';
-import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
-import { writeText } from '../object/target-file.js';
+import type { NodeOptions } from '../../../cluster/member/index.ts';
+import { readNodeFile } from '../../../cluster/replica/index.ts';
+import { invalid, messageOf, ThemisError } from '../../../runtime/base/index.ts';
+import { type FileSystem, unlessRefused } from '../../../runtime/io/index.ts';
+import { loadKernel } from '../../../runtime/kernel/index.ts';
+import { ArchiveNote, areCopies } from '../../../store/core/index.ts';
+import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.ts';
+import { writeText } from '../object/target-file.ts';
 
 /** These are mutually exclusive: setting either replaces both. */
 const encryption = ['certs', 'insecure'];

@@ -1,15 +1,15 @@
 /** From the settings of `themis node` to the options of a node. */
 import { join } from 'node:path';
-import type { NodeOptions, NodeStoreOptions } from '../../../cluster/member/index.js';
-import { hostPortOf, usageError } from '../../../runtime/base/index.js';
-import { archiveOptionNames, isUrl } from '../../../runtime/config/index.js';
-import { nodeFileName } from '../../../store/core/index.js';
-import { certificatesOf } from '../common/certificates-of.js';
-import { absolute, type CommandContext } from '../common/command.js';
-import { engineOptions } from '../common/engine-flags.js';
-import { storeFolder } from '../common/with-store.js';
-import { failoverOptions } from './failover-flags.js';
-import { nodeEngineFlags } from './flags.js';
+import type { NodeOptions, NodeStoreOptions } from '../../../cluster/member/index.ts';
+import { hostPortOf, usageError } from '../../../runtime/base/index.ts';
+import { archiveOptionNames, isUrl } from '../../../runtime/config/index.ts';
+import { nodeFileName } from '../../../store/core/index.ts';
+import { certificatesOf } from '../common/certificates-of.ts';
+import { absolute, type CommandContext } from '../common/command.ts';
+import { engineOptions } from '../common/engine-flags.ts';
+import { storeFolder } from '../common/with-store.ts';
+import { failoverOptions } from './failover-flags.ts';
+import { nodeEngineFlags } from './flags.ts';
 
 /** Throws THEMIS_USAGE for missing settings; the node validates the values. */
 export function nodeOptions(context: CommandContext): NodeOptions {

@@ -6,9 +6,9 @@
  * The first signal lets the node transfer its leaderships, within a limit; the second exits the
  * process at once, which is as safe as any crash.
  */
-import { adminApis, nodePages } from '../../../api/server/index.js';
-import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/member/index.js';
-import type { CallFailure } from '../../../network/frames/index.js';
+import { adminApis, nodePages } from '../../../api/server/index.ts';
+import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/member/index.ts';
+import type { CallFailure } from '../../../network/frames/index.ts';
 import {
   type EventLevel,
   harmless,
@@ -16,30 +16,30 @@ import {
   messageOf,
   must,
   type ThemisEvent,
-} from '../../../runtime/base/index.js';
-import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
-import { isAtLeast } from '../../../runtime/events/index.js';
+} from '../../../runtime/base/index.ts';
+import { archiveOptionNames, limits } from '../../../runtime/config/index.ts';
+import { isAtLeast } from '../../../runtime/events/index.ts';
 import {
   alignedTimers,
   type HttpServer,
   serveHttpPages,
   type Timers,
   within,
-} from '../../../runtime/io/index.js';
-import { archiveNoteName } from '../../../store/core/index.js';
-import type { CommandContext } from '../common/command.js';
-import { untilSignal } from '../common/with-store.js';
-import { type Pair, renderPairs } from '../text/table.js';
-import { printable } from '../text/text-width.js';
-import { failoverOptions } from './failover-flags.js';
+} from '../../../runtime/io/index.ts';
+import { archiveNoteName } from '../../../store/core/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { untilSignal } from '../common/with-store.ts';
+import { type Pair, renderPairs } from '../text/table.ts';
+import { printable } from '../text/text-width.ts';
+import { failoverOptions } from './failover-flags.ts';
 import {
   keepMove,
   keepSettings,
   refuseCopyBeside,
   refuseInheritedArchive,
-} from './last-settings.js';
-import { httpAddress, nodeOptions } from './options.js';
-import { type ServiceManager, serviceManager } from './service-manager.js';
+} from './last-settings.ts';
+import { httpAddress, nodeOptions } from './options.ts';
+import { type ServiceManager, serviceManager } from './service-manager.ts';
 
 interface Observers {
   readonly report: Report;

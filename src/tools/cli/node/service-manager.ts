@@ -6,8 +6,8 @@
  */
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { harmless } from '../../../runtime/base/index.js';
-import type { CommandContext } from '../common/command.js';
+import { harmless } from '../../../runtime/base/index.ts';
+import type { CommandContext } from '../common/command.ts';
 
 export type ServiceManager = ReturnType<typeof serviceManager>;
 

@@ -5,7 +5,7 @@
  *   1024-    from there to the end
  *   -512     the last 512 bytes
  */
-import { countText, type ThemisError, usageError } from '../../../runtime/base/index.js';
+import { countText, type ThemisError, usageError } from '../../../runtime/base/index.ts';
 
 export interface ByteSpan {
   readonly start: number;

@@ -1,14 +1,14 @@
 /** The commands `themis object ...`, as data. */
-import type { Command, CommandArgument } from '../common/command.js';
-import { dataCommand } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { keyArgument, keyEncodingFlag, rangeFlags } from '../common/shared-flags.js';
+import type { Command, CommandArgument } from '../common/command.ts';
+import { dataCommand } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { keyArgument, keyEncodingFlag, rangeFlags } from '../common/shared-flags.ts';
 
 function fileArgument(description: string): CommandArgument {
   return { name: 'file', description, isOptional: true };
 }
 
-const put = dataCommand('object put', async () => (await import('./run.js')).put, {
+const put = dataCommand('object put', async () => (await import('./run.ts')).put, {
   summary: 'store a file of up to 256 GiB under a key',
   about:
     'Streams a file, or what arrives on stdin, into the store, at constant memory whatever its ' +
@@ -27,7 +27,7 @@ const put = dataCommand('object put', async () => (await import('./run.js')).put
   ],
 });
 
-const get = dataCommand('object get', async () => (await import('./run.js')).get, {
+const get = dataCommand('object get', async () => (await import('./run.ts')).get, {
   summary: 'write a value, or a part of it, into a file',
   about:
     'Streams a value into a file, or to stdout, at constant memory. Every byte was verified, or ' +
@@ -51,7 +51,7 @@ const get = dataCommand('object get', async () => (await import('./run.js')).get
   exits: [exitCodes.notFound],
 });
 
-const list = dataCommand('object list', async () => (await import('./run.js')).list, {
+const list = dataCommand('object list', async () => (await import('./run.ts')).list, {
   summary: 'list keys with their sizes and how they are kept',
   about:
     'Lists keys in bytewise order with the length of their values, how each is kept, and how ' +
@@ -65,7 +65,7 @@ const list = dataCommand('object list', async () => (await import('./run.js')).l
   ],
 });
 
-const stat = dataCommand('object stat', async () => (await import('./run.js')).stat, {
+const stat = dataCommand('object stat', async () => (await import('./run.ts')).stat, {
   summary: 'show how one value is kept',
   about:
     'Shows the length of a value without reading it, how it is kept, how many devices may be ' +

@@ -1,21 +1,21 @@
 /** themis object put, get, list and stat. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { countText, plural, usageError } from '../../../runtime/base/index.js';
-import type { ValueStat } from '../../../store/contract/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { encodeBytes } from '../common/encoding.js';
-import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.js';
-import { listEntries, rangeOf } from '../common/key-range.js';
-import { checkRawPut } from '../common/raw-writes.js';
-import { startTransfer } from '../common/transfer.js';
-import { fileSource, stdinSource } from '../common/value-source.js';
-import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
-import { renderPairs } from '../text/table.js';
-import { fit, pad, printable } from '../text/text-width.js';
-import { bytesText, durationText, throughputText } from '../text/units-text.js';
-import { byteSpan } from './byte-range.js';
-import { openTarget } from './target-file.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { countText, plural, usageError } from '../../../runtime/base/index.ts';
+import type { ValueStat } from '../../../store/contract/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { encodeBytes } from '../common/encoding.ts';
+import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.ts';
+import { listEntries, rangeOf } from '../common/key-range.ts';
+import { checkRawPut } from '../common/raw-writes.ts';
+import { startTransfer } from '../common/transfer.ts';
+import { fileSource, stdinSource } from '../common/value-source.ts';
+import { readStore, throwIfAborted, withStore } from '../common/with-store.ts';
+import { renderPairs } from '../text/table.ts';
+import { fit, pad, printable } from '../text/text-width.ts';
+import { bytesText, durationText, throughputText } from '../text/units-text.ts';
+import { byteSpan } from './byte-range.ts';
+import { openTarget } from './target-file.ts';
 
 export async function put(context: CommandContext): Promise<Answer> {
   const { terminal } = context;

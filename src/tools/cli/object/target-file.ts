@@ -3,8 +3,8 @@
  * that no reader sees it incomplete. Devices and pipes are written directly.
  */
 import { dirname } from 'node:path';
-import { usageError } from '../../../runtime/base/index.js';
-import { appender, type FileSystem } from '../../../runtime/io/index.js';
+import { usageError } from '../../../runtime/base/index.ts';
+import { appender, type FileSystem } from '../../../runtime/io/index.ts';
 
 export interface TargetFile {
   write(bytes: Uint8Array): void;

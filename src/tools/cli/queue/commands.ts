@@ -1,13 +1,13 @@
 /** The commands `themis queue ...`, as data. */
-import type { Command } from '../common/command.js';
-import { dataCommand } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { statusChoices } from './statuses.js';
+import type { Command } from '../common/command.ts';
+import { dataCommand } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { statusChoices } from './statuses.ts';
 
 const name = { name: 'queue', description: 'the name of the queue (see themis queue list)' };
 const id = { name: 'id', description: 'the id of the job (see themis queue jobs)' };
 
-const list = dataCommand('queue list', async () => (await import('./run.js')).list, {
+const list = dataCommand('queue list', async () => (await import('./run.ts')).list, {
   summary: 'list the job queues',
   about:
     'Counts the jobs of each queue by status, and shows how long the oldest has been due. ' +
@@ -18,7 +18,7 @@ const list = dataCommand('queue list', async () => (await import('./run.js')).li
   ],
 });
 
-const jobs = dataCommand('queue jobs', async () => (await import('./run.js')).jobs, {
+const jobs = dataCommand('queue jobs', async () => (await import('./run.ts')).jobs, {
   summary: 'list the jobs of a queue',
   about:
     'Shows each job with its attempts and last error. TIME is when it started, failed, began to ' +
@@ -41,7 +41,7 @@ const jobs = dataCommand('queue jobs', async () => (await import('./run.js')).jo
   ],
 });
 
-const show = dataCommand('queue show', async () => (await import('./run.js')).show, {
+const show = dataCommand('queue show', async () => (await import('./run.ts')).show, {
   summary: 'show one job with its data and its failure',
   about:
     'Shows the job with this id, and the failed job with its stack and causes. ' +
@@ -54,7 +54,7 @@ const show = dataCommand('queue show', async () => (await import('./run.js')).sh
   exits: [exitCodes.notFound],
 });
 
-const retry = dataCommand('queue retry', async () => (await import('./run.js')).retry, {
+const retry = dataCommand('queue retry', async () => (await import('./run.ts')).retry, {
   summary: 'add a failed job again',
   about:
     'The job keeps its id and its due time, gets all its attempts anew, and goes to the end of ' +
@@ -67,7 +67,7 @@ const retry = dataCommand('queue retry', async () => (await import('./run.js')).
   exits: [exitCodes.notFound],
 });
 
-const remove = dataCommand('queue remove', async () => (await import('./run.js')).remove, {
+const remove = dataCommand('queue remove', async () => (await import('./run.ts')).remove, {
   summary: 'remove a job or a schedule',
   about:
     'If the job is running, its worker aborts the signal of the job. ' +

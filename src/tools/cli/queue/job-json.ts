@@ -1,7 +1,7 @@
 /** The CBOR values of queues, for `themis scan` and `get`. */
-import { placeOf } from '../../../modules/collection/index.js';
-import { cborEncoding } from '../../../modules/common/index.js';
-import { toTagged } from '../../../runtime/base/index.js';
+import { placeOf } from '../../../modules/collection/index.ts';
+import { cborEncoding } from '../../../modules/common/index.ts';
+import { toTagged } from '../../../runtime/base/index.ts';
 
 export function isJobKey(key: Uint8Array): boolean {
   return /^!\$\$queue\{[#%-~]+\}!!(?:data|failed)!/.test(placeOf(key).ownKey);

@@ -5,14 +5,14 @@ import {
   listQueues,
   openQueue,
   type QueueStats,
-} from '../../../modules/queue/index.js';
-import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { queryStore, throwIfAborted, withStore } from '../common/with-store.js';
-import { renderTable } from '../text/table.js';
-import { printable } from '../text/text-width.js';
-import { spanText } from '../text/units-text.js';
-import { statusChoices } from './statuses.js';
+} from '../../../modules/queue/index.ts';
+import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { queryStore, throwIfAborted, withStore } from '../common/with-store.ts';
+import { renderTable } from '../text/table.ts';
+import { printable } from '../text/text-width.ts';
+import { spanText } from '../text/units-text.ts';
+import { statusChoices } from './statuses.ts';
 
 const errorColumns = 80;
 

@@ -1,14 +1,14 @@
 /** The commands `themis saga ...`, as data. */
-import type { Command, CommandArgument } from '../common/command.js';
-import { dataCommand } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
+import type { Command, CommandArgument } from '../common/command.ts';
+import { dataCommand } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
 
 const idArgument: CommandArgument = {
   name: 'id',
   description: 'the id of the saga (see themis saga list)',
 };
 
-const list = dataCommand('saga list', async () => (await import('./run.js')).list, {
+const list = dataCommand('saga list', async () => (await import('./run.ts')).list, {
   summary: 'list the sagas that have not ended',
   about:
     'Shows each saga that runs, is compensated or is parked, with its step. A parked one cannot ' +
@@ -20,7 +20,7 @@ const list = dataCommand('saga list', async () => (await import('./run.js')).lis
   ],
 });
 
-const show = dataCommand('saga show', async () => (await import('./run.js')).show, {
+const show = dataCommand('saga show', async () => (await import('./run.ts')).show, {
   summary: 'show one saga with its input and results',
   about:
     'Shows the state of a saga, what it was called with, what its steps returned, and why it ' +
@@ -33,7 +33,7 @@ const show = dataCommand('saga show', async () => (await import('./run.js')).sho
   exits: [exitCodes.notFound],
 });
 
-const resume = dataCommand('saga resume', async () => (await import('./run.js')).resume, {
+const resume = dataCommand('saga resume', async () => (await import('./run.ts')).resume, {
   summary: 'let a parked saga go on',
   about:
     'Calls the function again that has failed too often. Remove the cause first. The application ' +

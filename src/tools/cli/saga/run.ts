@@ -1,9 +1,9 @@
 /** themis saga list, show and resume. */
-import { escapedLine, ThemisError } from '../../../runtime/base/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { queryStore, withStore } from '../common/with-store.js';
-import { type Pair, renderPairs, renderTable } from '../text/table.js';
+import { escapedLine, ThemisError } from '../../../runtime/base/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { queryStore, withStore } from '../common/with-store.ts';
+import { type Pair, renderPairs, renderTable } from '../text/table.ts';
 
 const titles = ['ID', 'SAGA', 'STATE', 'STEP', 'BEGUN'];
 

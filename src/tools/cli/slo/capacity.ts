@@ -1,12 +1,12 @@
 /** themis capacity: growth, limits, and a plan for a stated load. */
 
-import { countText, plural } from '../../../runtime/base/index.js';
-import { type CapacityReport, capacityOf } from '../../../runtime/slo/index.js';
-import type { Answer, CommandContext } from '../common/command.js';
-import { type Pair, renderPairs, renderTable } from '../text/table.js';
-import { printable } from '../text/text-width.js';
-import { bytesText, durationText, spanText } from '../text/units-text.js';
-import { withObserved } from './observed.js';
+import { countText, plural } from '../../../runtime/base/index.ts';
+import { type CapacityReport, capacityOf } from '../../../runtime/slo/index.ts';
+import type { Answer, CommandContext } from '../common/command.ts';
+import { type Pair, renderPairs, renderTable } from '../text/table.ts';
+import { printable } from '../text/text-width.ts';
+import { bytesText, durationText, spanText } from '../text/units-text.ts';
+import { withObserved } from './observed.ts';
 
 const limitNames = {
   disk_80: 'disk 80 % full',

@@ -1,10 +1,10 @@
 /** The commands `themis slo` and `themis capacity`, as data. */
-import type { Command } from '../common/command.js';
-import { storeCommand } from '../common/define-command.js';
-import type { Flag } from '../common/flag.js';
-import { reportSeconds } from './report-windows.js';
+import type { Command } from '../common/command.ts';
+import { storeCommand } from '../common/define-command.ts';
+import type { Flag } from '../common/flag.ts';
+import { reportSeconds } from './report-windows.ts';
 
-const slo = storeCommand('slo', async () => (await import('./slo.js')).run, {
+const slo = storeCommand('slo', async () => (await import('./slo.ts')).run, {
   summary: 'show the objectives, their error budgets and burn rates',
   about:
     'Compares availability, latency, durability, replication lag and elections with their ' +
@@ -37,7 +37,7 @@ function rateFlag(key: string, description: string): Flag {
   return { key, kind: 'number', isWhole: false, min: 0, max: 1e12, description };
 }
 
-const capacity = storeCommand('capacity', async () => (await import('./capacity.js')).run, {
+const capacity = storeCommand('capacity', async () => (await import('./capacity.ts')).run, {
   summary: 'show growth, the days until each limit, and the nodes that a load needs',
   about:
     'Fits a line to the history of data and load that the nodes keep, up to 30 days of it, and ' +

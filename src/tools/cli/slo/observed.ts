@@ -1,8 +1,8 @@
 /** The source of a command's measurements: nodes (no majority needed) or a store. */
-import type { Themis } from '../../../api/database/index.js';
-import type { Observable } from '../../../runtime/slo/index.js';
-import type { CommandContext } from '../common/command.js';
-import { noteUnused, readStore } from '../common/with-store.js';
+import type { Themis } from '../../../api/database/index.ts';
+import type { Observable } from '../../../runtime/slo/index.ts';
+import type { CommandContext } from '../common/command.ts';
+import { noteUnused, readStore } from '../common/with-store.ts';
 
 export async function withObserved<T>(
   context: CommandContext,
@@ -14,6 +14,6 @@ export async function withObserved<T>(
   const isFolder = settings.source('dir') === 'flag' && settings.source('endpoints') !== 'file';
   if (isFolder || settings.list('endpoints').length === 0) return readStore(context, ofStore);
   noteUnused(context, 'the store is a cluster');
-  const { withObserver } = await import('../cluster/read.js');
+  const { withObserver } = await import('../cluster/read.ts');
   return withObserver(context, ofNodes);
 }

@@ -1,10 +1,10 @@
 /** A report of the objectives for people. */
 
-import { countText, plural } from '../../../runtime/base/index.js';
-import { boundsMs, type SloReport } from '../../../runtime/slo/index.js';
-import { renderTable } from '../text/table.js';
-import { printable } from '../text/text-width.js';
-import { durationText, spanText } from '../text/units-text.js';
+import { countText, plural } from '../../../runtime/base/index.ts';
+import { boundsMs, type SloReport } from '../../../runtime/slo/index.ts';
+import { renderTable } from '../text/table.ts';
+import { printable } from '../text/text-width.ts';
+import { durationText, spanText } from '../text/units-text.ts';
 
 /** Maximum alerts listed; an outage of 64 shards raises 128. */
 const alertsShownMax = 12;

@@ -1,14 +1,14 @@
 /** themis slo: the objectives on the terminal, or as a report in two files. */
 
 import { join } from 'node:path';
-import { coded, makeWithParents } from '../../../runtime/io/index.js';
-import { type SloReport, sloOf } from '../../../runtime/slo/index.js';
-import { type Answer, absolute, type CommandContext } from '../common/command.js';
-import { exitCodes } from '../common/exit-codes.js';
-import { writeText } from '../object/target-file.js';
-import { withObserved } from './observed.js';
-import { reportSeconds } from './report-windows.js';
-import { sloText } from './slo-text.js';
+import { coded, makeWithParents } from '../../../runtime/io/index.ts';
+import { type SloReport, sloOf } from '../../../runtime/slo/index.ts';
+import { type Answer, absolute, type CommandContext } from '../common/command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
+import { writeText } from '../object/target-file.ts';
+import { withObserved } from './observed.ts';
+import { reportSeconds } from './report-windows.ts';
+import { sloText } from './slo-text.ts';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { settings } = context;

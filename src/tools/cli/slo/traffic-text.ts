@@ -1,9 +1,9 @@
 /** The part of `themis status` that says why a store is slow. */
 
-import { countText } from '../../../runtime/base/index.js';
-import type { BusyKey, SlowCall, TrafficReport } from '../../../runtime/slo/index.js';
-import { renderPairs, renderTable } from '../text/table.js';
-import { durationText } from '../text/units-text.js';
+import { countText } from '../../../runtime/base/index.ts';
+import type { BusyKey, SlowCall, TrafficReport } from '../../../runtime/slo/index.ts';
+import { renderPairs, renderTable } from '../text/table.ts';
+import { durationText } from '../text/units-text.ts';
 
 const rowsShown = 5;
 /** Of a key; `-o json` has up to 128 bytes. */

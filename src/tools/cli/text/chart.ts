@@ -6,7 +6,7 @@
  *
  * Eighth blocks give a bar eight steps per column. A value above zero always shows something.
  */
-import { fit, pad, textWidth } from './text-width.js';
+import { fit, pad, textWidth } from './text-width.ts';
 
 const eighths = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'] as const;
 

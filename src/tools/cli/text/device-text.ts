@@ -1,12 +1,12 @@
 /** Devices of large values, in words and tables. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { countText, escapedLine, must, plural } from '../../../runtime/base/index.js';
-import { type FileSystem, unlessRejected } from '../../../runtime/io/index.js';
-import type { DeviceStatus } from '../../../store/contract/index.js';
-import type { Style } from './style.js';
-import { renderTable } from './table.js';
-import { bytesText } from './units-text.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { countText, escapedLine, must, plural } from '../../../runtime/base/index.ts';
+import { type FileSystem, unlessRejected } from '../../../runtime/io/index.ts';
+import type { DeviceStatus } from '../../../store/contract/index.ts';
+import type { Style } from './style.ts';
+import { renderTable } from './table.ts';
+import { bytesText } from './units-text.ts';
 
 const tones = { healthy: 'good', degraded: 'warn', rebuilding: 'warn', failed: 'bad' } as const;
 

@@ -2,8 +2,8 @@
  * Escapes characters that would control a terminal: control codes, line separators and bidi marks.
  * Keys, ids, paths and messages come from stores and from other machines.
  */
-import { escapedCharacter as escaped, steeringCharacters } from '../../../runtime/base/index.js';
-import { styleSequences } from './style.js';
+import { escapedCharacter as escaped, steeringCharacters } from '../../../runtime/base/index.ts';
+import { styleSequences } from './style.ts';
 
 const inText = new RegExp(`(?![\\n\\t])${steeringCharacters}`, 'gu');
 const stylesOrSteering = new RegExp(

@@ -6,10 +6,10 @@
  * On a terminal the line is redrawn at most ten times a second; elsewhere (a file, a pipe, CI)
  * nothing is drawn, so that logs stay readable.
  */
-import type { Clock, Timing } from '../../../runtime/io/index.js';
-import { gauge } from './chart.js';
-import type { Terminal } from './terminal.js';
-import { fit } from './text-width.js';
+import type { Clock, Timing } from '../../../runtime/io/index.ts';
+import { gauge } from './chart.ts';
+import type { Terminal } from './terminal.ts';
+import { fit } from './text-width.ts';
 
 const redrawMs = 100;
 export const lineMs = 10_000;

@@ -3,8 +3,8 @@
  * writer, as in `themis scan | xargs themis delete`. So once the reader stalls, the rest goes to a
  * file, and is sent after the store is closed. Without room for that, writes wait for the reader.
  */
-import { harmless, MiB, ThemisError } from '../../../runtime/base/index.js';
-import { SpoolFile, type Timing } from '../../../runtime/io/index.js';
+import { harmless, MiB, ThemisError } from '../../../runtime/base/index.ts';
+import { SpoolFile, type Timing } from '../../../runtime/io/index.ts';
 
 const stallMs = 500;
 const spoolBytesMax = 1024 * MiB;

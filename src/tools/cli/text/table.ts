@@ -1,6 +1,6 @@
 /** Aligned columns for terminals. Cells are escaped and never cut; no line ends in spaces. */
-import { escapedLine } from '../../../runtime/base/index.js';
-import { pad, textWidth, wrap } from './text-width.js';
+import { escapedLine } from '../../../runtime/base/index.ts';
+import { pad, textWidth, wrap } from './text-width.ts';
 
 const gap = '  ';
 

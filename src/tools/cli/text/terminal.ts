@@ -11,10 +11,10 @@
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
-import { codeOf } from '../../../runtime/base/index.js';
-import { escapedStyledText, escapedText } from './escapes.js';
-import { SpooledOutput, type SpoolOptions } from './spooled-output.js';
-import { createStyle } from './style.js';
+import { codeOf } from '../../../runtime/base/index.ts';
+import { escapedStyledText, escapedText } from './escapes.ts';
+import { SpooledOutput, type SpoolOptions } from './spooled-output.ts';
+import { createStyle } from './style.ts';
 
 /**
  * Thrown by writes when stdout is closed. The handler of `tolerateBrokenPipe` has already reported

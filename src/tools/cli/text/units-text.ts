@@ -1,5 +1,5 @@
 /** Numbers for people: bytes, durations, rates and counts. */
-import { countText, GiB, KiB, MiB } from '../../../runtime/base/index.js';
+import { countText, GiB, KiB, MiB } from '../../../runtime/base/index.ts';
 
 /** `512 B`, `1.5 KiB`, `12 MiB`, `1.2 GiB`. */
 export function bytesText(bytes: number): string {

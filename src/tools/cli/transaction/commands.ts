@@ -1,14 +1,14 @@
 /** The commands `themis transaction ...`, as data. */
-import type { Command, CommandArgument } from '../common/command.js';
-import { storeCommand } from '../common/define-command.js';
-import { exitCodes } from '../common/exit-codes.js';
+import type { Command, CommandArgument } from '../common/command.ts';
+import { storeCommand } from '../common/define-command.ts';
+import { exitCodes } from '../common/exit-codes.ts';
 
 const idArgument: CommandArgument = {
   name: 'id',
   description: 'the id of the transaction (see themis transaction list)',
 };
 
-const list = storeCommand('transaction list', async () => (await import('./run.js')).list, {
+const list = storeCommand('transaction list', async () => (await import('./run.ts')).list, {
   summary: 'list the transactions over several shards that have not ended',
   about:
     'Shows each transaction that has a lock or a record in a shard, the oldest first, and how ' +
@@ -20,7 +20,7 @@ const list = storeCommand('transaction list', async () => (await import('./run.j
   ],
 });
 
-const show = storeCommand('transaction show', async () => (await import('./run.js')).show, {
+const show = storeCommand('transaction show', async () => (await import('./run.ts')).show, {
   summary: 'show one transaction that has not ended',
   about:
     'Shows the state of a transaction, the shards that it writes, the one that decides about it, ' +
@@ -35,7 +35,7 @@ const show = storeCommand('transaction show', async () => (await import('./run.j
 
 const resolve = storeCommand(
   'transaction resolve',
-  async () => (await import('./run.js')).resolve,
+  async () => (await import('./run.ts')).resolve,
   {
     summary: 'end a transaction now',
     about:

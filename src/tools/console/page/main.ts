@@ -1,7 +1,7 @@
 /** The entry of the page: signs in with the token in the address, then shows the console. */
 import { h, render } from 'preact';
-import { signIn } from './parts/api.js';
-import { Shell } from './shell.js';
+import { signIn } from './parts/api.ts';
+import { Shell } from './shell.ts';
 
 async function start(): Promise<void> {
   const token = /^#token=(.*)$/.exec(location.hash)?.[1];

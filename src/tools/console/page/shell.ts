@@ -1,27 +1,27 @@
 /** The frame of every view: navigation, health summary, running actions and theme. */
 import { type FunctionComponent, h, type VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Health } from '../../../store/contract/index.js';
-import type { ConsoleAbout, ConsoleJob } from '../model.js';
-import { ActionDialog } from './parts/action-dialog.js';
-import { addressOf, useAddress } from './parts/address.js';
-import { consoleEnded, type LiveView, useView } from './parts/api.js';
-import type { ViewProps } from './parts/cluster-parts.js';
-import { badge, choice, el, jobTones, type Markup } from './parts/elements.js';
-import { moment, timeZone } from './parts/format.js';
-import { ArchiveView } from './views/archive.js';
-import { CapacityView } from './views/capacity.js';
-import { CollectionsView } from './views/collections.js';
-import { EventsView } from './views/events.js';
-import { KeysView } from './views/keys.js';
-import { NodesView } from './views/nodes.js';
-import { ObjectivesView } from './views/objectives.js';
-import { OverviewView } from './views/overview.js';
-import { QueuesView } from './views/queues.js';
-import { ShardsView } from './views/shards.js';
-import { StorageView } from './views/storage.js';
-import { TrafficView } from './views/traffic.js';
-import { LeasesView, SagasView, TransactionsView } from './views/work.js';
+import type { Health } from '../../../store/contract/index.ts';
+import type { ConsoleAbout, ConsoleJob } from '../model.ts';
+import { ActionDialog } from './parts/action-dialog.ts';
+import { addressOf, useAddress } from './parts/address.ts';
+import { consoleEnded, type LiveView, useView } from './parts/api.ts';
+import type { ViewProps } from './parts/cluster-parts.ts';
+import { badge, choice, el, jobTones, type Markup } from './parts/elements.ts';
+import { moment, timeZone } from './parts/format.ts';
+import { ArchiveView } from './views/archive.ts';
+import { CapacityView } from './views/capacity.ts';
+import { CollectionsView } from './views/collections.ts';
+import { EventsView } from './views/events.ts';
+import { KeysView } from './views/keys.ts';
+import { NodesView } from './views/nodes.ts';
+import { ObjectivesView } from './views/objectives.ts';
+import { OverviewView } from './views/overview.ts';
+import { QueuesView } from './views/queues.ts';
+import { ShardsView } from './views/shards.ts';
+import { StorageView } from './views/storage.ts';
+import { TrafficView } from './views/traffic.ts';
+import { LeasesView, SagasView, TransactionsView } from './views/work.ts';
 
 const sections: Readonly<Record<string, Readonly<Record<string, FunctionComponent<ViewProps>>>>> = {
   Cluster: { Overview: OverviewView, Nodes: NodesView, Shards: ShardsView, Events: EventsView },

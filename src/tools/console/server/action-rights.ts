@@ -1,8 +1,8 @@
 /** Whether the console's certificate allows an action. For plans only: the nodes check the calls. */
-import { prefixOfApplication } from '../../../modules/collection/index.js';
-import type { Role } from '../../../network/security/index.js';
-import type { ConsoleAction } from '../model.js';
-import type { CertificateRights } from './target.js';
+import { prefixOfApplication } from '../../../modules/collection/index.ts';
+import type { Role } from '../../../network/security/index.ts';
+import type { ConsoleAction } from '../model.ts';
+import type { CertificateRights } from './target.ts';
 
 const rolesNeeded: Readonly<Record<ConsoleAction['kind'], readonly Role[]>> = {
   drain: ['admin'],

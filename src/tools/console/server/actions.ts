@@ -1,26 +1,26 @@
 /** Plans actions, runs those that are confirmed, and lists their progress. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { openQueue } from '../../../modules/queue/index.js';
-import { isThemisError, must, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Clock, FileSystem } from '../../../runtime/io/index.js';
-import type { RepairJob } from '../../../storage/blob/index.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { openQueue } from '../../../modules/queue/index.ts';
+import { isThemisError, must, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Clock, FileSystem } from '../../../runtime/io/index.ts';
+import type { RepairJob } from '../../../storage/blob/index.ts';
 import type {
   ActionForecast,
   ActionPlan,
   ConsoleAction,
   ConsoleJob,
   StoreAction,
-} from '../model.js';
-import { counted } from '../phrases.js';
-import { lackOfRights } from './action-rights.js';
-import { inApplication } from './applications.js';
-import { clusterForecast } from './cluster-forecasts.js';
-import { failureOf } from './failure.js';
-import { newSecret } from './logins.js';
-import { storeForecast } from './store-forecasts.js';
-import type { ConsoleTarget } from './target.js';
+} from '../model.ts';
+import { counted } from '../phrases.ts';
+import { lackOfRights } from './action-rights.ts';
+import { inApplication } from './applications.ts';
+import { clusterForecast } from './cluster-forecasts.ts';
+import { failureOf } from './failure.ts';
+import { newSecret } from './logins.ts';
+import { storeForecast } from './store-forecasts.ts';
+import type { ConsoleTarget } from './target.ts';
 
 export interface ConsoleActionsDeps {
   readonly target: ConsoleTarget;

@@ -1,11 +1,11 @@
 /** The applications of a store, and those that the console's certificate may use. */
-import { applicationView, type Themis } from '../../../api/database/index.js';
-import { prefixOfApplication } from '../../../modules/collection/index.js';
-import type { Confinement } from '../../../network/security/index.js';
-import { ThemisError, usageError } from '../../../runtime/base/index.js';
-import { withHandle } from '../../../runtime/io/index.js';
-import type { SublevelRow } from '../model.js';
-import type { ConsoleTarget } from './target.js';
+import { applicationView, type Themis } from '../../../api/database/index.ts';
+import { prefixOfApplication } from '../../../modules/collection/index.ts';
+import type { Confinement } from '../../../network/security/index.ts';
+import { ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { withHandle } from '../../../runtime/io/index.ts';
+import type { SublevelRow } from '../model.ts';
+import type { ConsoleTarget } from './target.ts';
 
 /** The names that the option `sublevel` takes. */
 const applicationName = /^[#%-.0-~][#-.0-~]*(?:\/[#%-.0-~][#-.0-~]*)*$/;

@@ -1,9 +1,9 @@
 /** The consequences of actions on nodes and shards, from the cluster's health. Pure. */
-import { nextPlacement, replicasWantedIn, unnamedZone } from '../../../protocols/metadata/index.js';
-import type { GroupHealth, Health, NodeHealth } from '../../../store/contract/index.js';
-import { withoutNode } from '../../../store/health/index.js';
-import type { ActionForecast, NodeAction, ShardAction } from '../model.js';
-import { counted, numbered } from '../phrases.js';
+import { nextPlacement, replicasWantedIn, unnamedZone } from '../../../protocols/metadata/index.ts';
+import type { GroupHealth, Health, NodeHealth } from '../../../store/contract/index.ts';
+import { withoutNode } from '../../../store/health/index.ts';
+import type { ActionForecast, NodeAction, ShardAction } from '../model.ts';
+import { counted, numbered } from '../phrases.ts';
 
 type Members = Pick<Health, 'nodes' | 'groups' | 'activities' | 'replicasWanted'>;
 type Consequences = Partial<Pick<ActionForecast, 'effects' | 'warnings' | 'refusal'>>;

@@ -1,5 +1,5 @@
 /** Collections and their records, read as `themis collection list`, `scan` and `get` read them. */
-import type { Themis } from '../../../api/database/index.js';
+import type { Themis } from '../../../api/database/index.ts';
 import {
   keyParts,
   keyText,
@@ -8,13 +8,13 @@ import {
   UntypedCollection,
   type UntypedQuery,
   type UntypedRecord,
-} from '../../../modules/collection/index.js';
-import { isBytes, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { Contents, RecordDetail, RecordRow, RecordTable, SublevelRow } from '../model.js';
-import { searchLabels } from '../phrases.js';
-import { isApplication } from './applications.js';
-import { fieldText, firstRows, previewOf, shownValue } from './value-text.js';
+} from '../../../modules/collection/index.ts';
+import { isBytes, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { Contents, RecordDetail, RecordRow, RecordTable, SublevelRow } from '../model.ts';
+import { searchLabels } from '../phrases.ts';
+import { isApplication } from './applications.ts';
+import { fieldText, firstRows, previewOf, shownValue } from './value-text.ts';
 
 /** Reads a search as the commands do. Throws THEMIS_USAGE. */
 export type RangeOfWords = (

@@ -11,10 +11,10 @@ import {
   type StatusName,
   ThemisError,
   usageError,
-} from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { listen, readJsonBody } from '../../../runtime/io/index.js';
-import { failureOf } from './failure.js';
+} from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { listen, readJsonBody } from '../../../runtime/io/index.ts';
+import { failureOf } from './failure.ts';
 
 export interface ConsoleRequest {
   readonly method: string;

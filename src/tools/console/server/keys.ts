@@ -1,11 +1,11 @@
 /** The key browser. It sends and receives keys as the text of `printableText`. */
-import type { Themis } from '../../../api/database/index.js';
-import { spanFrom } from '../../../api/level/index.js';
-import { recordJson } from '../../../modules/collection/index.js';
-import { printableText, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { KeyDetail, KeyPage, KeyRow } from '../model.js';
-import { firstRows, previewOf, shownValue } from './value-text.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { spanFrom } from '../../../api/level/index.ts';
+import { recordJson } from '../../../modules/collection/index.ts';
+import { printableText, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { KeyDetail, KeyPage, KeyRow } from '../model.ts';
+import { firstRows, previewOf, shownValue } from './value-text.ts';
 
 const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 

@@ -3,8 +3,8 @@
  * bearer token. No cookie is used: a browser sends cookies to every port of a host, and on its own.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
 
 const advice = 'open the newest address that themis console has printed';
 

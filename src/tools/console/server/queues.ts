@@ -1,14 +1,14 @@
 /** Queues and their jobs, read as `themis queue list`, `jobs` and `show` read them. */
-import type { Themis } from '../../../api/database/index.js';
+import type { Themis } from '../../../api/database/index.ts';
 import {
   type JobInfo,
   type JobStatus,
   listQueues,
   openQueue,
-} from '../../../modules/queue/index.js';
-import { ThemisError, toTagged } from '../../../runtime/base/index.js';
-import type { CutList, CutText, QueueJobDetail, QueueRow } from '../model.js';
-import { firstRows, previewOf, shownValue } from './value-text.js';
+} from '../../../modules/queue/index.ts';
+import { ThemisError, toTagged } from '../../../runtime/base/index.ts';
+import type { CutList, CutText, QueueJobDetail, QueueRow } from '../model.ts';
+import { firstRows, previewOf, shownValue } from './value-text.ts';
 
 export async function countJobs(store: Themis): Promise<CutList<QueueRow>> {
   const { rows: names, hasMore } = await firstRows(await listQueues(store));

@@ -8,13 +8,13 @@
  *   POST /api/run      { plan }              starts the action of a plan
  */
 import { isAbsolute, join } from 'node:path';
-import { MiB, must, ThemisError, usageError } from '../../../runtime/base/index.js';
-import { nodeBackgroundFiles, packageFolder, type Timers } from '../../../runtime/io/index.js';
-import type { ConsoleAction, ConsoleViews } from '../model.js';
-import { ConsoleActions, type ConsoleActionsDeps } from './actions.js';
-import { type ConsoleReply, type ConsoleRequest, jsonReply, listenOnLoopback } from './http.js';
-import { BrowserLogins } from './logins.js';
-import { SharedCalls, type ViewDeps, viewReaders } from './views.js';
+import { MiB, must, ThemisError, usageError } from '../../../runtime/base/index.ts';
+import { nodeBackgroundFiles, packageFolder, type Timers } from '../../../runtime/io/index.ts';
+import type { ConsoleAction, ConsoleViews } from '../model.ts';
+import { ConsoleActions, type ConsoleActionsDeps } from './actions.ts';
+import { type ConsoleReply, type ConsoleRequest, jsonReply, listenOnLoopback } from './http.ts';
+import { BrowserLogins } from './logins.ts';
+import { SharedCalls, type ViewDeps, viewReaders } from './views.ts';
 
 export interface ConsoleDeps extends ConsoleActionsDeps, ViewDeps {
   readonly timers: Timers;

@@ -1,13 +1,13 @@
 /** The consequences of actions on a store's data, in every form of store. */
-import type { Themis } from '../../../api/database/index.js';
-import { openQueue } from '../../../modules/queue/index.js';
-import { codeOf } from '../../../runtime/base/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
-import type { ActionForecast, RetryAction, StoreAction } from '../model.js';
-import { counted, numbered } from '../phrases.js';
-import { inApplication } from './applications.js';
-import type { ConsoleTarget } from './target.js';
-import { previewOf } from './value-text.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { openQueue } from '../../../modules/queue/index.ts';
+import { codeOf } from '../../../runtime/base/index.ts';
+import type { FileSystem } from '../../../runtime/io/index.ts';
+import type { ActionForecast, RetryAction, StoreAction } from '../model.ts';
+import { counted, numbered } from '../phrases.ts';
+import { inApplication } from './applications.ts';
+import type { ConsoleTarget } from './target.ts';
+import { previewOf } from './value-text.ts';
 
 const unhindered = { effects: [], warnings: [], refusal: null };
 

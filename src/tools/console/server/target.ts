@@ -1,9 +1,9 @@
 /** The store or cluster that a console shows. */
-import type { Themis } from '../../../api/database/index.js';
-import type { Confinement, Role } from '../../../network/security/index.js';
-import type { ThemisEvent } from '../../../runtime/base/index.js';
-import type { Health } from '../../../store/contract/index.js';
-import type { NodeAction, ShardAction } from '../model.js';
+import type { Themis } from '../../../api/database/index.ts';
+import type { Confinement, Role } from '../../../network/security/index.ts';
+import type { ThemisEvent } from '../../../runtime/base/index.ts';
+import type { Health } from '../../../store/contract/index.ts';
+import type { NodeAction, ShardAction } from '../model.ts';
 
 /** Runs `use` on the store, which may be closed once that has settled. */
 export type StoreBorrower = <T>(use: (store: Themis) => Promise<T>) => Promise<T>;

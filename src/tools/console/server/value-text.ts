@@ -1,7 +1,7 @@
 /** Users' values as bounded text. */
-import { beginningOf, printableText, toTagged } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { CutList, CutText } from '../model.js';
+import { beginningOf, printableText, toTagged } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import type { CutList, CutText } from '../model.ts';
 
 /**
  * Controls, and characters that are invisible or reverse their neighbours. Ordinary text keeps its

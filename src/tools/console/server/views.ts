@@ -1,16 +1,16 @@
 /** The views of the page: each is one bounded call of the target. */
 
-import type { Themis } from '../../../api/database/index.js';
-import { prefixOfApplication } from '../../../modules/collection/index.js';
-import { latin1, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import { packageVersion, type Timers, within } from '../../../runtime/io/index.js';
-import type { ConsoleJob, ConsoleViews, SagaRow } from '../model.js';
-import { checkReadable, confinementOf, inApplication, readableSublevels } from './applications.js';
-import { listContents, listRecords, type RangeOfWords, showRecord } from './collections.js';
-import { keyOf, listKeys, showKey } from './keys.js';
-import { countJobs, listJobs, showJob } from './queues.js';
-import type { ConsoleTarget } from './target.js';
+import type { Themis } from '../../../api/database/index.ts';
+import { prefixOfApplication } from '../../../modules/collection/index.ts';
+import { latin1, ThemisError } from '../../../runtime/base/index.ts';
+import { limits } from '../../../runtime/config/index.ts';
+import { packageVersion, type Timers, within } from '../../../runtime/io/index.ts';
+import type { ConsoleJob, ConsoleViews, SagaRow } from '../model.ts';
+import { checkReadable, confinementOf, inApplication, readableSublevels } from './applications.ts';
+import { listContents, listRecords, type RangeOfWords, showRecord } from './collections.ts';
+import { keyOf, listKeys, showKey } from './keys.ts';
+import { countJobs, listJobs, showJob } from './queues.ts';
+import type { ConsoleTarget } from './target.ts';
 
 export interface ViewDeps {
   readonly target: ConsoleTarget;

@@ -2,22 +2,22 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeFolder } from '../../../../src/cluster/member/index.js';
-import { shardFolder } from '../../../../src/cluster/replica/index.js';
-import { must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { leaderKey, runsKey } from '../../../../src/storage/state/index.js';
-import { groupKey } from '../../../../src/storage/state/records/state-key.js';
-import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
-import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
-import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
+import { nodeFolder } from '../../../../src/cluster/member/index.ts';
+import { shardFolder } from '../../../../src/cluster/replica/index.ts';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { leaderKey, runsKey } from '../../../../src/storage/state/index.ts';
+import { groupKey } from '../../../../src/storage/state/records/state-key.ts';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.ts';
+import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.ts';
+import { until, virtualClock } from '../../../fixtures/virtual-runtime.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../../worlds/embedded.js';
+} from '../../../worlds/embedded.ts';
 
 const clock = virtualClock;
 const release = keepProcessAlive();

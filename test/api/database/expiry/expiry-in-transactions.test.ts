@@ -1,8 +1,8 @@
 /** Expiry on a virtual clock: updates in sublevels, and the deletions that a watch receives. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { openWorld, pass } from './expiry-world.js';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { openWorld, pass } from './expiry-world.ts';
 
 test('sublevels update their entries, too', async () => {
   const { db, clock } = await openWorld();

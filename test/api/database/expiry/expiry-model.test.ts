@@ -5,11 +5,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { type Machine, newMachine, powerCut } from '../../../crash/memory-machine.js';
-import { FaultyFileSystem, ManualClock } from '../../../doubles/index.js';
-import { testSeed as seed } from '../../../fixtures/test-seed.js';
-import { keysOnDisk, openWorld, pass, type World } from './expiry-world.js';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { type Machine, newMachine, powerCut } from '../../../crash/memory-machine.ts';
+import { FaultyFileSystem, ManualClock } from '../../../doubles/index.ts';
+import { testSeed as seed } from '../../../fixtures/test-seed.ts';
+import { keysOnDisk, openWorld, pass, type World } from './expiry-world.ts';
 
 interface Timed {
   readonly value: string;

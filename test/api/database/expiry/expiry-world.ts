@@ -1,15 +1,15 @@
 /** A database in memory whose clock a test moves. */
 
-import { Themis } from '../../../../src/api/database/themis.js';
-import type { FileSystem } from '../../../../src/runtime/io/index.js';
+import { Themis } from '../../../../src/api/database/themis.ts';
+import type { FileSystem } from '../../../../src/runtime/io/index.ts';
 import {
   type Machine,
   newMachine,
   openOn,
   type SmallOptions,
   statePath,
-} from '../../../crash/memory-machine.js';
-import { ManualClock } from '../../../doubles/index.js';
+} from '../../../crash/memory-machine.ts';
+import { ManualClock } from '../../../doubles/index.ts';
 
 export interface World {
   readonly db: Themis;

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newMachine, onDevices } from '../../../crash/memory-machine.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { openWorld, pass } from './expiry-world.js';
+import { newMachine, onDevices } from '../../../crash/memory-machine.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { openWorld, pass } from './expiry-world.ts';
 
 test('a large value gives back its room on the devices', async () => {
   const world = await openWorld(newMachine(), { ...onDevices, snapshotLogBytes: 65_536 });

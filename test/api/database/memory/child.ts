@@ -9,7 +9,7 @@ process.dlopen = (_, path) => {
   throw new RangeError(`the addon ${path} is loaded`);
 };
 process.on('worker', () => used.add('a thread'));
-const { openMemory } = await import('../../../../src/index.js');
+const { openMemory } = await import('../../../../src/index.ts');
 // The first open loads further modules.
 await (await openMemory()).close();
 

@@ -5,8 +5,8 @@ import { scheduler } from 'node:timers/promises';
 import 'prom-client';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openMemory, type Themis } from '../../../../src/index.js';
-import { gate, hourMs, large, outcome, take } from '../../../promises/trial.js';
+import { openMemory, type Themis } from '../../../../src/index.ts';
+import { gate, hourMs, large, outcome, take } from '../../../promises/trial.ts';
 
 const fake = () =>
   mock.timers.enable({ apis: ['Date', 'setTimeout', 'setInterval', 'setImmediate'] });

@@ -7,12 +7,12 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openMemory } from '../../../../src/index.js';
-import { inMemoryOnly } from '../../../../src/store/health/index.js';
-import { KiB, MiB, refused, until, wrong } from '../../../promises/trial.js';
+import { openMemory } from '../../../../src/index.ts';
+import { inMemoryOnly } from '../../../../src/store/health/index.ts';
+import { KiB, MiB, refused, until, wrong } from '../../../promises/trial.ts';
 
 test('it touches no file, starts no thread, loads no addon, and keeps no process alive', () => {
-  const child = fileURLToPath(new URL('./child.js', import.meta.url));
+  const child = fileURLToPath(new URL('./child.ts', import.meta.url));
   const ended = spawnSync(process.execPath, [child], { timeout: 120_000, encoding: 'utf8' });
   assert.is(ended.status, 0, ended.stderr);
   assert.equal(JSON.parse(ended.stdout), { used: [], verdict: 'healthy', caveats: [inMemoryOnly] });

@@ -5,11 +5,11 @@ import {
   keepProcessAlive,
   seededRandom,
   volatileFileSystem,
-} from '../../../../src/runtime/io/index.js';
-import { volatileStores } from '../../../../src/storage/state/index.js';
-import { fileSystemContract } from '../../../contract/file-system.js';
-import { keyValueStoreContract } from '../../../contract/key-value-store.js';
-import { timersContract } from '../../../contract/timers.js';
+} from '../../../../src/runtime/io/index.ts';
+import { volatileStores } from '../../../../src/storage/state/index.ts';
+import { fileSystemContract } from '../../../contract/file-system.ts';
+import { keyValueStoreContract } from '../../../contract/key-value-store.ts';
+import { timersContract } from '../../../contract/timers.ts';
 
 fileSystemContract(test, 'volatile', () => {
   const files = volatileFileSystem();

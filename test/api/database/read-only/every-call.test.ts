@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore, Themis, type ThemisOptions } from '../../../../src/index.js';
-import { Waiters } from '../../../../src/runtime/base/index.js';
-import { codeOfFailure } from '../../../crash/memory-machine.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open, restore, Themis, type ThemisOptions } from '../../../../src/index.ts';
+import { Waiters } from '../../../../src/runtime/base/index.ts';
+import { codeOfFailure } from '../../../crash/memory-machine.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 interface Setting {
   readonly db: Themis;

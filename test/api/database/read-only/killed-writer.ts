@@ -2,7 +2,7 @@
  * A process that writes to a folder, and is killed with the last answer. Arguments: the folder, and
  * the number of replicas, if any.
  */
-import { open } from '../../../../src/index.js';
+import { open } from '../../../../src/index.ts';
 
 const [, , folder = '', replicas] = process.argv;
 const db = await open<string, Buffer>(folder, {

@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../../src/index.js';
-import { codeOfFailure } from '../../../crash/memory-machine.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { until } from '../../../promises/trial.js';
+import { open, type Themis } from '../../../../src/index.ts';
+import { codeOfFailure } from '../../../crash/memory-machine.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { until } from '../../../promises/trial.ts';
 
-const writer = fileURLToPath(new URL('./killed-writer.js', import.meta.url));
+const writer = fileURLToPath(new URL('./killed-writer.ts', import.meta.url));
 
 /** Every file with what changes when somebody writes to it. */
 function filesOf(folder: string): readonly string[] {

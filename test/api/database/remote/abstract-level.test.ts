@@ -1,9 +1,9 @@
 /** abstract-level's compliance suite on stores in memory behind connections in memory. */
 // long: the whole suite of abstract-level a third time
-import { memoryFramePorts } from '../../../../src/runtime/io/index.js';
-import { newMachine, openOn } from '../../../crash/memory-machine.js';
-import { runLevelSuite } from '../level-suite.js';
-import { remoteDatabase } from './remote-database.js';
+import { memoryFramePorts } from '../../../../src/runtime/io/index.ts';
+import { newMachine, openOn } from '../../../crash/memory-machine.ts';
+import { runLevelSuite } from '../level-suite.ts';
+import { remoteDatabase } from './remote-database.ts';
 
 runLevelSuite((folder, options) => {
   const machine = newMachine();

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { attach, open, type Themis, type Transaction } from '../../../../src/api/database/index.js';
-import { declareCommand } from '../../../../src/network/session/index.js';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { acquireFolderLock } from '../../../../src/store/core/index.js';
-import { codeOfFailure, hasCode } from '../../../fixtures/failures.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { attach, open, type Themis, type Transaction } from '../../../../src/api/database/index.ts';
+import { declareCommand } from '../../../../src/network/session/index.ts';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { acquireFolderLock } from '../../../../src/store/core/index.ts';
+import { codeOfFailure, hasCode } from '../../../fixtures/failures.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const small = { segmentBytes: 1 << 20, computeThreads: 1, deviceThreads: 1 };
 
@@ -286,7 +286,7 @@ test('a store that closes ends its callers with an error, and waits for none', a
 
 test('callers keep no owner alive', async () => {
   const folder = temporaryFolder();
-  const entry = new URL('../../../../src/index.js', import.meta.url);
+  const entry = new URL('../../../../src/index.ts', import.meta.url);
   const script = `import('${entry}').then(async ({ open }) => {
     await open('${folder}');
     console.log('open');
@@ -304,7 +304,7 @@ test('callers keep no owner alive', async () => {
 test('callers that are left open do not keep their own process alive', async () => {
   const folder = temporaryFolder();
   const owner = await open(folder, small);
-  const entry = new URL('../../../../src/api/database/index.js', import.meta.url);
+  const entry = new URL('../../../../src/api/database/index.ts', import.meta.url);
   const script = `import('${entry}').then(async ({ attach }) => {
     const caller = await attach('${folder}');
     await caller.put('a', 'b');

@@ -1,13 +1,13 @@
 /** Databases whose store is behind a connection, in this process. */
 
-import { RemoteThemis } from '../../../../src/api/database/remote-themis.js';
-import type { Themis, ThemisOptions } from '../../../../src/index.js';
-import { Caller } from '../../../../src/network/frames/index.js';
-import { RemoteStore } from '../../../../src/network/session/store-client/remote-store.js';
-import { DirectLink } from '../../../../src/network/session/store-client/store-link.js';
-import { serveStore } from '../../../../src/network/session/store-server/serve-store.js';
-import { type FramePort, keepProcessAlive, nodeTimers } from '../../../../src/runtime/io/index.js';
-import type { OpenStore } from '../../../../src/store/contract/public-store.js';
+import { RemoteThemis } from '../../../../src/api/database/remote-themis.ts';
+import type { Themis, ThemisOptions } from '../../../../src/index.ts';
+import { Caller } from '../../../../src/network/frames/index.ts';
+import { RemoteStore } from '../../../../src/network/session/store-client/remote-store.ts';
+import { DirectLink } from '../../../../src/network/session/store-client/store-link.ts';
+import { serveStore } from '../../../../src/network/session/store-server/serve-store.ts';
+import { type FramePort, keepProcessAlive, nodeTimers } from '../../../../src/runtime/io/index.ts';
+import type { OpenStore } from '../../../../src/store/contract/public-store.ts';
 
 export type Connect = () => Promise<readonly [FramePort, FramePort]>;
 

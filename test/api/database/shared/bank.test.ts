@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Waiters } from '../../../../src/runtime/base/index.js';
-import { open } from '../../../fixtures/shipped.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import type { PrimaryOrder, TellerJob, TellerReport } from './teller.js';
+import { Waiters } from '../../../../src/runtime/base/index.ts';
+import { open } from '../../../fixtures/shipped.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import type { PrimaryOrder, TellerJob, TellerReport } from './teller.ts';
 
-const program = new URL('teller.js', import.meta.url);
+const program = new URL('teller.ts', import.meta.url);
 const takeovers = Number(process.argv[2] ?? 3);
 
 type Owner = Extract<TellerReport, { kind: 'owns' }>;

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { MiB } from '../../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../../src/index.ts';
+import { MiB } from '../../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 test('overlapping streams outlast the close of their owner', async () => {
   const folder = join(temporaryFolder(), 'store');

@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { Registry } from 'prom-client';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { testIf } from '../../../runner/skip.js';
+import { open } from '../../../../src/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { testIf } from '../../../runner/skip.ts';
 
 const options = { shared: true, segmentBytes: 1 << 20, computeThreads: 1 };
-const shipped = new URL('../../../fixtures/shipped.js', import.meta.url);
+const shipped = new URL('../../../fixtures/shipped.ts', import.meta.url);
 
 /** Blocks the event loop until the script has ended. */
 function runScript(folder: string, script: string): void {

@@ -25,7 +25,7 @@ async function work({ folder, name }: TellerJob, report: (one: TellerReport) => 
   (parentPort ?? process).once('message', () => {
     isStopped = true;
   });
-  const { open } = await import('../../../fixtures/shipped.js');
+  const { open } = await import('../../../fixtures/shipped.ts');
   // Only the owner registers metrics.
   let isOwner = false;
   const registerMetric = (): void => {

@@ -2,16 +2,16 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { writeBlind } from '../../../../src/cluster/router/transactions/routed-transactions.js';
-import { slotOf } from '../../../../src/protocols/metadata/index.js';
-import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import { userRange } from '../../../../src/storage/state/index.js';
-import type { CommitStream } from '../../../../src/store/watch/index.js';
-import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { writeBlind } from '../../../../src/cluster/router/transactions/routed-transactions.ts';
+import { slotOf } from '../../../../src/protocols/metadata/index.ts';
+import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import { userRange } from '../../../../src/storage/state/index.ts';
+import type { CommitStream } from '../../../../src/store/watch/index.ts';
+import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const { kernel } = loadKernel();
 const release = keepProcessAlive();

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import type { AbstractSnapshot } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore, type Themis } from '../../../../src/index.js';
-import { openQueue } from '../../../../src/modules/queue/index.js';
-import { KiB } from '../../../../src/runtime/base/index.js';
-import { loadKernel, sealBlock } from '../../../../src/runtime/kernel/index.js';
-import { codeOfFailure } from '../../../crash/memory-machine.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open, restore, type Themis } from '../../../../src/index.ts';
+import { openQueue } from '../../../../src/modules/queue/index.ts';
+import { KiB } from '../../../../src/runtime/base/index.ts';
+import { loadKernel, sealBlock } from '../../../../src/runtime/kernel/index.ts';
+import { codeOfFailure } from '../../../crash/memory-machine.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const newFolder = () => join(temporaryFolder(), 'store');
 const historyIn = (folder: string) =>

@@ -3,10 +3,10 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../../src/index.js';
-import { must } from '../../../../src/runtime/base/index.js';
-import { codeOfFailure } from '../../../crash/memory-machine.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open, type Themis } from '../../../../src/index.ts';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { codeOfFailure } from '../../../crash/memory-machine.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const segmentBytes = 1 << 17;
 

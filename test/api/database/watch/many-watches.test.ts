@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Watch } from '../../../../src/api/database/watch.js';
-import { GiB, KiB, MiB } from '../../../../src/runtime/base/index.js';
-import * as fc from '../../../fixtures/properties.js';
-import { openWorld, pass } from '../expiry/expiry-world.js';
+import type { Watch } from '../../../../src/api/database/watch.ts';
+import { GiB, KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { openWorld, pass } from '../expiry/expiry-world.ts';
 
 const options = { inlineBytesMax: 64 * KiB, segmentBytes: MiB, snapshotLogBytes: GiB };
 const key = fc.constantFrom(...'abcdef');

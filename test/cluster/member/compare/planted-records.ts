@@ -1,11 +1,11 @@
 /** Changes a replica's state behind its back, so that every checksum stays valid. */
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import type { KeyValueStore } from '../../../../src/storage/state/index.js';
-import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import type { KeyValueStore } from '../../../../src/storage/state/index.ts';
+import { toStoredKey } from '../../../../src/storage/state/records/state-key.ts';
 import {
   encodeCurrent,
   recordVersion,
-} from '../../../../src/storage/state/records/state-record.js';
+} from '../../../../src/storage/state/records/state-record.ts';
 
 const { kernel } = loadKernel();
 

@@ -2,20 +2,20 @@
 // virtual-time: replicas in memory, and a wall clock that jumps by days
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { rangeMark } from '../../../../src/protocols/consensus/index.js';
-import { MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import type { KeyValueStore } from '../../../../src/storage/state/index.js';
-import type { ShardComparison } from '../../../../src/store/contract/index.js';
-import { differenceText } from '../../../../src/store/health/index.js';
-import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
-import { stateRepairs } from '../../../fixtures/state-repairs.js';
-import { deadline, pass, steeredClock } from '../../../fixtures/virtual-runtime.js';
-import { whyNotWhole } from '../../../simulation/engine/whole-cluster.js';
-import { bytes, clusterOptions, openWithMovingStates } from '../../../worlds/embedded.js';
-import { type Planted, plant, recordOf } from './planted-records.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { rangeMark } from '../../../../src/protocols/consensus/index.ts';
+import { MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import type { KeyValueStore } from '../../../../src/storage/state/index.ts';
+import type { ShardComparison } from '../../../../src/store/contract/index.ts';
+import { differenceText } from '../../../../src/store/health/index.ts';
+import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.ts';
+import { stateRepairs } from '../../../fixtures/state-repairs.ts';
+import { deadline, pass, steeredClock } from '../../../fixtures/virtual-runtime.ts';
+import { whyNotWhole } from '../../../simulation/engine/whole-cluster.ts';
+import { bytes, clusterOptions, openWithMovingStates } from '../../../worlds/embedded.ts';
+import { type Planted, plant, recordOf } from './planted-records.ts';
 
 const options = clusterOptions({ shards: 1, segmentBytes: 8 * MiB });
 const dayMs = 24 * 3_600_000;

@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DirectoryLeader } from '../../../../src/cluster/member/directory/directory-leader.js';
-import type { Gossip } from '../../../../src/cluster/member/directory/gossip.js';
-import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
-import type { NodeEnvironment } from '../../../../src/cluster/member/node-links.js';
-import type { NodeEngine } from '../../../../src/cluster/replica/index.js';
-import { metadataStoreOn } from '../../../../src/cluster/replica/node-engine.js';
+import { DirectoryLeader } from '../../../../src/cluster/member/directory/directory-leader.ts';
+import type { Gossip } from '../../../../src/cluster/member/directory/gossip.ts';
+import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.ts';
+import type { NodeEnvironment } from '../../../../src/cluster/member/node-links.ts';
+import type { NodeEngine } from '../../../../src/cluster/replica/index.ts';
+import { metadataStoreOn } from '../../../../src/cluster/replica/node-engine.ts';
 import {
   ClusterDirectory,
   featureLevel,
@@ -16,12 +16,12 @@ import {
   inState,
   type NodeMembership,
   raisedLevel,
-} from '../../../../src/protocols/metadata/index.js';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
-import { nodeClock } from '../../../../src/runtime/io/index.js';
-import { newMachine, openOn } from '../../../crash/memory-machine.js';
-import { answersOf } from '../failover/views.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
+import { nodeClock } from '../../../../src/runtime/io/index.ts';
+import { newMachine, openOn } from '../../../crash/memory-machine.ts';
+import { answersOf } from '../failover/views.ts';
 
 const addresses = ['a:1', 'b:1', 'c:1'];
 

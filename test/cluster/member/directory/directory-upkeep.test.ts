@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { membersOf, upkeepOf } from '../../../../src/cluster/member/directory/directory-upkeep.js';
+import { membersOf, upkeepOf } from '../../../../src/cluster/member/directory/directory-upkeep.ts';
 import {
   featureLevel,
   foundingTopology,
   type Introduction,
   type NodeRecord,
   type Topology,
-} from '../../../../src/protocols/metadata/index.js';
-import { seenBy } from '../failover/views.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { seenBy } from '../failover/views.ts';
 
 const topology = foundingTopology(['a:1', 'b:1', 'c:1'], 1);
 

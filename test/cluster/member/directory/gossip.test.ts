@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Gossip } from '../../../../src/cluster/member/directory/gossip.js';
-import type { Introduction, MetadataCalls } from '../../../../src/protocols/metadata/index.js';
-import { featureLevel } from '../../../../src/protocols/metadata/index.js';
+import { Gossip } from '../../../../src/cluster/member/directory/gossip.ts';
+import type { Introduction, MetadataCalls } from '../../../../src/protocols/metadata/index.ts';
+import { featureLevel } from '../../../../src/protocols/metadata/index.ts';
 
 function introductionOf(address: string): Introduction {
   return {

@@ -1,9 +1,9 @@
 /** Orders in which three nodes start, meet, crash and lose their folders. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { firstWorld, settled, type World, worldsAfter } from './handshake-world.js';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { firstWorld, settled, type World, worldsAfter } from './handshake-world.ts';
 
 /** No two folders voted under one name, and without further faults all nodes come to run. */
 function check(world: World, name: string): void {

@@ -8,13 +8,13 @@ import {
   isReplaced,
   merged,
   nextStep,
-} from '../../../../src/cluster/member/directory/handshake.js';
+} from '../../../../src/cluster/member/directory/handshake.ts';
 import type {
   Introduction,
   NodeMembership,
   NodeRecord,
-} from '../../../../src/protocols/metadata/index.js';
-import { featureLevel } from '../../../../src/protocols/metadata/index.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { featureLevel } from '../../../../src/protocols/metadata/index.ts';
 
 export interface Folder {
   readonly membership: NodeMembership;

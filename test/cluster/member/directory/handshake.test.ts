@@ -6,15 +6,15 @@ import {
   type HandshakeState,
   isAnnounced,
   nextStep,
-} from '../../../../src/cluster/member/directory/handshake.js';
+} from '../../../../src/cluster/member/directory/handshake.ts';
 import {
   featureLevel,
   foundingTopology,
   type Introduction,
   type NodeMembership,
   type NodeState,
-} from '../../../../src/protocols/metadata/index.js';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
 
 const addresses = ['a:1', 'b:1', 'c:1', 'd:1', 'e:1', 'f:1'];
 

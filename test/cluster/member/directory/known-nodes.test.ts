@@ -1,8 +1,8 @@
 /** The role that a node reports for a replica, by its own log and the directory. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { placedGroups } from '../../../../src/cluster/member/directory/known-nodes.js';
-import type { ReplicaSummary } from '../../../../src/cluster/replica/index.js';
+import { placedGroups } from '../../../../src/cluster/member/directory/known-nodes.ts';
+import type { ReplicaSummary } from '../../../../src/cluster/replica/index.ts';
 
 type Role = ReplicaSummary['role'];
 

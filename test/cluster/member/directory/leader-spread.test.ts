@@ -5,10 +5,10 @@ import * as assert from 'uvu/assert';
 import {
   handOversOf,
   type LeadingNode,
-} from '../../../../src/cluster/member/directory/leader-spread.js';
-import { LoopLoad } from '../../../../src/cluster/member/loop-load.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import * as fc from '../../../fixtures/properties.js';
+} from '../../../../src/cluster/member/directory/leader-spread.ts';
+import { LoopLoad } from '../../../../src/cluster/member/loop-load.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 /** Which shards each node leads. */
 type Leads = Record<number, number[]>;

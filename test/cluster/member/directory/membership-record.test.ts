@@ -1,8 +1,8 @@
 /** Updates of the stored membership share writes, and none takes effect before it is durable. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
-import { foundingTopology, type NodeMembership } from '../../../../src/protocols/metadata/index.js';
+import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.ts';
+import { foundingTopology, type NodeMembership } from '../../../../src/protocols/metadata/index.ts';
 
 function recordOf(isWritable: boolean) {
   const first: NodeMembership = {

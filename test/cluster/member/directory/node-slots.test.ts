@@ -1,23 +1,23 @@
 /** A move of slots that fails again and again is not hidden by its retries. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.js';
-import { NodeSlots } from '../../../../src/cluster/member/directory/node-slots.js';
-import type { NodeEngine } from '../../../../src/cluster/replica/index.js';
-import { metadataStoreOn } from '../../../../src/cluster/replica/node-engine.js';
-import type { ShardLeader } from '../../../../src/cluster/router/index.js';
+import { MembershipRecord } from '../../../../src/cluster/member/directory/membership-record.ts';
+import { NodeSlots } from '../../../../src/cluster/member/directory/node-slots.ts';
+import type { NodeEngine } from '../../../../src/cluster/replica/index.ts';
+import { metadataStoreOn } from '../../../../src/cluster/replica/node-engine.ts';
+import type { ShardLeader } from '../../../../src/cluster/router/index.ts';
 import {
   beginMove,
   ClusterDirectory,
   foundingTopology,
   newShard,
-} from '../../../../src/protocols/metadata/index.js';
-import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
-import { nodeClock, nodeRuntime } from '../../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import { newMachine, openOn } from '../../../crash/memory-machine.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { BackgroundScheduler } from '../../../../src/runtime/background/index.ts';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
+import { nodeClock, nodeRuntime } from '../../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import { newMachine, openOn } from '../../../crash/memory-machine.ts';
 
 test('the reason is among the findings until the move goes on', async () => {
   const { store } = await openOn(newMachine());

@@ -1,8 +1,8 @@
 /** The whole table of away-files.ts. */
 // long: some hundred cases open a store four times each
 import { test } from 'uvu';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { type AwayCase, AwayFiles, awayFiles, pasts, returns } from './away-files.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { type AwayCase, AwayFiles, awayFiles, pasts, returns } from './away-files.ts';
 
 const table = new AwayFiles();
 

@@ -1,7 +1,7 @@
 /** A few rows of away-files.ts; away-files-table.test.ts has all. */
 import { test } from 'uvu';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { type AwayCase, AwayFiles } from './away-files.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { type AwayCase, AwayFiles } from './away-files.ts';
 
 const table = new AwayFiles();
 

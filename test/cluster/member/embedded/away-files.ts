@@ -3,17 +3,17 @@
  * write, or is refused, names what is missing and leaves the log as it was. Then all is sound.
  */
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
-import { rejoins } from '../../../fixtures/state-repairs.js';
-import { deadline, pass } from '../../../fixtures/virtual-runtime.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.ts';
+import { rejoins } from '../../../fixtures/state-repairs.ts';
+import { deadline, pass } from '../../../fixtures/virtual-runtime.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openWithMovingStates,
-} from '../../../worlds/embedded.js';
+} from '../../../worlds/embedded.ts';
 
 /** Each picks from the log's files, oldest first, or names folders of a shard. */
 export const awayFiles = {

@@ -3,9 +3,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { codeOf, KiB } from '../../../../src/runtime/base/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../../src/index.ts';
+import { codeOf, KiB } from '../../../../src/runtime/base/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 test('a close during a repair and a scrub warns of no large value', async () => {
   const folder = temporaryFolder();

@@ -1,8 +1,8 @@
 /** Where a cluster may be created. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -2,10 +2,10 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
-import { transferLeader } from './transfer-leader.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { transferLeader } from './transfer-leader.ts';
 
 const release = keepProcessAlive();
 test.after(release);

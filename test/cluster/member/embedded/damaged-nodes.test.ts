@@ -6,24 +6,24 @@
 // virtual-time: replicas in memory, whose random numbers each seed sets anew
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
-import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.ts';
+import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.ts';
 import {
   keepProcessAlive,
   readWhole,
   seededRandom,
   writeWhole,
-} from '../../../../src/runtime/io/index.js';
-import { deadline, pass, reseed } from '../../../fixtures/virtual-runtime.js';
+} from '../../../../src/runtime/io/index.ts';
+import { deadline, pass, reseed } from '../../../fixtures/virtual-runtime.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openWithMovingStates,
-} from '../../../worlds/embedded.js';
-import { transferLeader } from './transfer-leader.js';
+} from '../../../worlds/embedded.ts';
+import { transferLeader } from './transfer-leader.ts';
 
 const harms = ['none', 'flip', 'flip', 'flip', 'zeros', 'file'] as const;
 

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
-import { must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { notLeader } from '../../../../src/store/contract/index.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import { must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { notLeader } from '../../../../src/store/contract/index.ts';
+import { clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

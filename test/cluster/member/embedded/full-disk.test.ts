@@ -2,15 +2,15 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, KiB, MiB } from '../../../../src/runtime/base/index.js';
+import { codeOf, KiB, MiB } from '../../../../src/runtime/base/index.ts';
 import {
   type FileSystem,
   keepProcessAlive,
   SystemError,
-} from '../../../../src/runtime/io/index.js';
-import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { bytes, type ClusterDisk, clusterOptions, openOnDisk } from '../../../worlds/embedded.js';
+} from '../../../../src/runtime/io/index.ts';
+import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { bytes, type ClusterDisk, clusterOptions, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -3,13 +3,13 @@
 import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { until } from '../../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, openOnDisk } from '../../../worlds/embedded.js';
+import { open } from '../../../../src/index.ts';
+import { KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { until } from '../../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

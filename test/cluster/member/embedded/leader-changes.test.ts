@@ -2,13 +2,13 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, Themis } from '../../../../src/api/database/index.js';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { pass, virtualClock } from '../../../fixtures/virtual-runtime.js';
-import { clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import { open, Themis } from '../../../../src/api/database/index.ts';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { pass, virtualClock } from '../../../fixtures/virtual-runtime.ts';
+import { clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

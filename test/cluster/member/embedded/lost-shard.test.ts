@@ -2,7 +2,7 @@
 // virtual-time: whole clusters in memory
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
 import {
   type BreakpointHit,
   codeOf,
@@ -10,15 +10,15 @@ import {
   messageOf,
   must,
   reachedBreakpoints,
-} from '../../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { discardKeys, versionFloorKey } from '../../../../src/storage/state/index.js';
-import { skipLostVersions } from '../../../../src/store/contract/index.js';
-import { durabilityOf } from '../../../../src/store/health/index.js';
-import { rejoins } from '../../../fixtures/state-repairs.js';
-import { until, virtualClock } from '../../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+} from '../../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../../src/runtime/config/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { discardKeys, versionFloorKey } from '../../../../src/storage/state/index.ts';
+import { skipLostVersions } from '../../../../src/store/contract/index.ts';
+import { durabilityOf } from '../../../../src/store/health/index.ts';
+import { rejoins } from '../../../fixtures/state-repairs.ts';
+import { until, virtualClock } from '../../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

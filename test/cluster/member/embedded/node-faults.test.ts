@@ -5,16 +5,16 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, SystemError } from '../../../../src/runtime/io/index.js';
-import { userRange } from '../../../../src/storage/state/index.js';
-import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { stateRepairs } from '../../../fixtures/state-repairs.js';
-import { pass, virtualClock } from '../../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive, SystemError } from '../../../../src/runtime/io/index.ts';
+import { userRange } from '../../../../src/storage/state/index.ts';
+import { toStoredKey } from '../../../../src/storage/state/records/state-key.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { stateRepairs } from '../../../fixtures/state-repairs.ts';
+import { pass, virtualClock } from '../../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

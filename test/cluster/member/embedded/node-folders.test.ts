@@ -1,37 +1,37 @@
 /** Which folders of an embedded cluster are used, set aside or done without; and format 1. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
 import {
   nodeFolder,
   readCluster,
   writeCluster,
-} from '../../../../src/cluster/member/stopped/cluster-folder.js';
-import { readNodeFile, shardFolder } from '../../../../src/cluster/replica/index.js';
-import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
+} from '../../../../src/cluster/member/stopped/cluster-folder.ts';
+import { readNodeFile, shardFolder } from '../../../../src/cluster/replica/index.ts';
+import { codeOf, MiB, must } from '../../../../src/runtime/base/index.ts';
 import {
   keepProcessAlive,
   nodeClock,
   readWhole,
   seededRandom,
   writeWhole,
-} from '../../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import { floorOf, versionFloorKey } from '../../../../src/storage/state/index.js';
-import { migrateReplicas } from '../../../../src/store/core/folder/migrations.js';
-import { openFolder } from '../../../../src/store/core/index.js';
-import { writeText } from '../../../../src/tools/cli/object/target-file.js';
-import { toFormat1 } from '../../../crash/old-formats.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { rejoins } from '../../../fixtures/state-repairs.js';
+} from '../../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import { floorOf, versionFloorKey } from '../../../../src/storage/state/index.ts';
+import { migrateReplicas } from '../../../../src/store/core/folder/migrations.ts';
+import { openFolder } from '../../../../src/store/core/index.ts';
+import { writeText } from '../../../../src/tools/cli/object/target-file.ts';
+import { toFormat1 } from '../../../crash/old-formats.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { rejoins } from '../../../fixtures/state-repairs.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../../worlds/embedded.js';
+} from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

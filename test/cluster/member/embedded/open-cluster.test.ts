@@ -1,19 +1,19 @@
 /** What opening a cluster takes and refuses. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
-import { Participant } from '../../../../src/protocols/transaction/participant/participant.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { spreadKeys } from '../../../promises/keys.js';
+import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.ts';
+import { Participant } from '../../../../src/protocols/transaction/participant/participant.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { spreadKeys } from '../../../promises/keys.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../../worlds/embedded.js';
+} from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

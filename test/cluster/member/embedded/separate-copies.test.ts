@@ -1,15 +1,15 @@
 /** One node folder is that of a copy of the store that was written separately. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
+import { KiB } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openWithMovingStates,
-} from '../../../worlds/embedded.js';
+} from '../../../worlds/embedded.ts';
 
 const options = clusterOptions({ segmentBytes: 64 * KiB });
 const folder = '/cluster/node-1';

@@ -1,5 +1,5 @@
 /** Moves the leader of a group in an embedded cluster. */
-import type { Cluster } from '../../../../src/cluster/member/embedded/cluster.js';
+import type { Cluster } from '../../../../src/cluster/member/embedded/cluster.ts';
 
 /** Resolves with whether the transfer succeeded. */
 export async function transferLeader(cluster: Cluster, group: number, to: number) {

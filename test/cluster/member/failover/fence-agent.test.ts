@@ -8,15 +8,15 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { powerPolicyOf } from '../../../../src/api/server/power-policy.js';
-import type { NodeOptions } from '../../../../src/cluster/member/index.js';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
-import { findProgram, nodeBackgroundFiles, nodeTimers } from '../../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { issueFor, node } from '../../../network/security/certificates.js';
-import { until } from '../../../promises/trial.js';
-import { clusterOf } from './views.js';
+import { powerPolicyOf } from '../../../../src/api/server/power-policy.ts';
+import type { NodeOptions } from '../../../../src/cluster/member/index.ts';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
+import { findProgram, nodeBackgroundFiles, nodeTimers } from '../../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { issueFor, node } from '../../../network/security/certificates.ts';
+import { until } from '../../../promises/trial.ts';
+import { clusterOf } from './views.ts';
 
 const folder = temporaryFolder();
 const { nodes } = clusterOf(3);
@@ -104,7 +104,7 @@ test('an agent that hangs is killed with its children', async () => {
 
 test('an agent ends with its node, even if that is killed', async () => {
   const script = `#!/bin/sh\ncat\nsleep 100 &\necho $! > ${folder}/orphan\nkill -9 $PPID\nwait\n`;
-  const io = JSON.stringify(new URL('../../../../src/runtime/io/index.js', import.meta.url));
+  const io = JSON.stringify(new URL('../../../../src/runtime/io/index.ts', import.meta.url));
   const run = `programAt(process.argv[1])('', new AbortController().signal)`;
   const source = `import { programAt } from ${io}; await ${run};`;
   const words = ['--input-type=module', '-e', source, file('kills', script)];

@@ -2,12 +2,12 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RemoteNode } from '../../../../src/network/session/index.js';
-import { nodeStateText } from '../../../../src/protocols/metadata/index.js';
-import { codeOf, MiB, messageOf, must } from '../../../../src/runtime/base/index.js';
-import { clientOf } from '../../../api/server/client-of.js';
-import { virtualTimers } from '../../../fixtures/virtual-runtime.js';
-import { NodeWorld } from '../../../worlds/nodes.js';
+import { RemoteNode } from '../../../../src/network/session/index.ts';
+import { nodeStateText } from '../../../../src/protocols/metadata/index.ts';
+import { codeOf, MiB, messageOf, must } from '../../../../src/runtime/base/index.ts';
+import { clientOf } from '../../../api/server/client-of.ts';
+import { virtualTimers } from '../../../fixtures/virtual-runtime.ts';
+import { NodeWorld } from '../../../worlds/nodes.ts';
 
 const key = Buffer.from('film');
 const value = Buffer.alloc(2 * MiB, 'frames');

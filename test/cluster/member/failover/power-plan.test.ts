@@ -1,8 +1,8 @@
 /** The address of a silent node may lead to the machine of another by now. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { whyNotPowerOff } from '../../../../src/cluster/member/failover/power-plan.js';
-import { addressOf, answersOf, clusterOf } from './views.js';
+import { whyNotPowerOff } from '../../../../src/cluster/member/failover/power-plan.ts';
+import { addressOf, answersOf, clusterOf } from './views.ts';
 
 test('a node is not powered off while another one answers at its address', () => {
   const topology = clusterOf(3, ['default']);

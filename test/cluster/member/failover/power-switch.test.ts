@@ -5,22 +5,22 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FenceAgent } from '../../../../src/cluster/member/failover/fence-agent.js';
-import { PowerSwitch } from '../../../../src/cluster/member/failover/power-switch.js';
+import { FenceAgent } from '../../../../src/cluster/member/failover/fence-agent.ts';
+import { PowerSwitch } from '../../../../src/cluster/member/failover/power-switch.ts';
 import type {
   Introduction,
   Topology,
   TopologyUpdate,
-} from '../../../../src/protocols/metadata/index.js';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
 import {
   nodeBackgroundFiles,
   type ProgramEnd,
   seededRandom,
-} from '../../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { answersOf, clusterOf, withNodes } from './views.js';
+} from '../../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { answersOf, clusterOf, withNodes } from './views.ts';
 
 const seeds = Number(process.env['THEMIS_POWER_SEEDS'] ?? 40);
 const afterMs = 5_000;

@@ -2,28 +2,28 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { upkeepOf } from '../../../../src/cluster/member/directory/directory-upkeep.js';
-import { reliefOf } from '../../../../src/cluster/member/directory/leader-spread.js';
+import { upkeepOf } from '../../../../src/cluster/member/directory/directory-upkeep.ts';
+import { reliefOf } from '../../../../src/cluster/member/directory/leader-spread.ts';
 import {
   agentInput,
   defaultFenceOptions,
   parseFenceOptions,
-} from '../../../../src/cluster/member/failover/fence-options.js';
+} from '../../../../src/cluster/member/failover/fence-options.ts';
 import {
   fenceUpdate,
   hasEnded,
   needOf,
-} from '../../../../src/cluster/member/failover/fence-rules.js';
-import { validateNodeOptions } from '../../../../src/cluster/member/node-options.js';
-import { Fitness, fitnessBounds } from '../../../../src/cluster/replica/driver/fitness.js';
+} from '../../../../src/cluster/member/failover/fence-rules.ts';
+import { validateNodeOptions } from '../../../../src/cluster/member/node-options.ts';
+import { Fitness, fitnessBounds } from '../../../../src/cluster/replica/driver/fitness.ts';
 import {
   type NodeVitals,
   nodeStateText,
   type Topology,
-} from '../../../../src/protocols/metadata/index.js';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { answersOf, clusterOf, seenBy, withNodes } from './views.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { answersOf, clusterOf, seenBy, withNodes } from './views.ts';
 
 const recordOf = ({ nodes }: Topology, node: number) => must(nodes[node - 1], 'a node');
 const statesOf = ({ nodes }: Topology): string => nodes.map(nodeStateText).join(' ');

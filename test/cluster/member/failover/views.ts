@@ -6,7 +6,7 @@ import {
   type NodeRecord,
   type NodeVitals,
   type Topology,
-} from '../../../../src/protocols/metadata/index.js';
+} from '../../../../src/protocols/metadata/index.ts';
 
 export function addressOf(node: number): string {
   return `db-${node}:7101`;

@@ -1,8 +1,8 @@
 /** The time in which every node was away is an outage, whatever the clock of one node says. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Absences, type ProbeRecord } from '../../../../src/cluster/member/observe/absences.js';
-import type { Standstill } from '../../../../src/runtime/slo/index.js';
+import { Absences, type ProbeRecord } from '../../../../src/cluster/member/observe/absences.ts';
+import type { Standstill } from '../../../../src/runtime/slo/index.ts';
 
 /** True times in seconds; `back` is absent for a node that stays away. Errors are of its clock. */
 interface Life {

@@ -3,9 +3,9 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { hasRepairedState } from '../../../fixtures/state-repairs.js';
-import { NodeWorld } from '../../../worlds/nodes.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { hasRepairedState } from '../../../fixtures/state-repairs.ts';
+import { NodeWorld } from '../../../worlds/nodes.ts';
 
 async function afterStop(check: (world: NodeWorld) => Promise<void>): Promise<void> {
   const release = keepProcessAlive();

@@ -2,10 +2,10 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ApplicationSpace } from '../../../../src/cluster/member/observe/application-space.js';
-import { Applications } from '../../../../src/network/resilience/index.js';
-import { GiB, KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { crowds } from '../../../../src/store/health/index.js';
+import { ApplicationSpace } from '../../../../src/cluster/member/observe/application-space.ts';
+import { Applications } from '../../../../src/network/resilience/index.ts';
+import { GiB, KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { crowds } from '../../../../src/store/health/index.ts';
 
 test('a sublevel crowds a disk while room is left, and only if it holds much of it', () => {
   const rows = [

@@ -1,8 +1,8 @@
 /** Readiness of a node without replicas, which has no leaders of its own to miss. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeChecks, readinessOf } from '../../../../src/cluster/member/observe/node-checks.js';
-import { foundingTopology } from '../../../../src/protocols/metadata/index.js';
+import { nodeChecks, readinessOf } from '../../../../src/cluster/member/observe/node-checks.ts';
+import { foundingTopology } from '../../../../src/protocols/metadata/index.ts';
 
 function reasonsWith(reachable: readonly number[]): readonly string[] {
   const { nodes } = foundingTopology(['a:1', 'a:2', 'a:3'], 1);

@@ -1,9 +1,9 @@
 /** The events that a node derives from the revisions of the directory. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { NodeEvents } from '../../../../src/cluster/member/observe/node-events.js';
-import type { NodeMembership, NodeRecord } from '../../../../src/protocols/metadata/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
+import { NodeEvents } from '../../../../src/cluster/member/observe/node-events.ts';
+import type { NodeMembership, NodeRecord } from '../../../../src/protocols/metadata/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
 
 function directory(revision: number, zones: readonly string[]): NodeMembership {
   const nodes = zones.map((zone, at): NodeRecord => {

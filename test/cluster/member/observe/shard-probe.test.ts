@@ -1,15 +1,15 @@
 /** The probe costs the same with any number of working shards, and misses none that fails. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ShardProbe } from '../../../../src/cluster/member/observe/shard-probe.js';
+import { ShardProbe } from '../../../../src/cluster/member/observe/shard-probe.ts';
 import {
   foundingTopology,
   type NodeMembership,
   slotOf,
-} from '../../../../src/protocols/metadata/index.js';
-import { defaultObjectives, limits } from '../../../../src/runtime/config/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { defaultObjectives, limits } from '../../../../src/runtime/config/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const monitor = {
   objectives: defaultObjectives,

@@ -1,10 +1,10 @@
 /** A calm node skips rounds, and any change brings them back. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { NodeRounds } from '../../../../src/cluster/member/start/node-rounds.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { NodeRounds } from '../../../../src/cluster/member/start/node-rounds.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 function calmNode() {
   const clock = new ManualClock();

@@ -2,17 +2,17 @@
 // long: each case starts a cluster several times
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.js';
-import { type FileHandle, keepProcessAlive, readWhole } from '../../../../src/runtime/io/index.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { codeOf, KiB, messageOf } from '../../../../src/runtime/base/index.ts';
+import { type FileHandle, keepProcessAlive, readWhole } from '../../../../src/runtime/io/index.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
 import {
   bytes,
   type ClusterDisk,
   clusterOptions,
   newDisk,
   openOnDisk,
-} from '../../../worlds/embedded.js';
+} from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -7,7 +7,7 @@ import {
   planFor,
   type RecoveryFacts,
   type StoppedPlan,
-} from '../../../../src/cluster/member/stopped/plan.js';
+} from '../../../../src/cluster/member/stopped/plan.ts';
 
 type Facts = RecoveryFacts<GroupFacts>;
 

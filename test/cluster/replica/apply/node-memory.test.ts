@@ -1,12 +1,12 @@
 /** The groups of a node share one budget: a busy one gets it, and an idle one gives it back. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { groupBuffers, NodeMemory } from '../../../../src/cluster/replica/apply/node-memory.js';
-import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits, planMemory, validateOptions } from '../../../../src/runtime/config/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { codeThrown } from '../../../fixtures/failures.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import { groupBuffers, NodeMemory } from '../../../../src/cluster/replica/apply/node-memory.ts';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits, planMemory, validateOptions } from '../../../../src/runtime/config/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { codeThrown } from '../../../fixtures/failures.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 test.after(keepProcessAlive());
 

@@ -2,39 +2,39 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GroupChanges } from '../../../../src/cluster/replica/apply/group-changes.js';
+import { GroupChanges } from '../../../../src/cluster/replica/apply/group-changes.ts';
 import {
   PreparedWrites,
   type ShorteningRules,
-} from '../../../../src/cluster/replica/apply/prepared-writes.js';
+} from '../../../../src/cluster/replica/apply/prepared-writes.ts';
 import {
   blockOf,
   type EntryBlock,
   entryKinds,
   GroupLog,
   logStart,
-} from '../../../../src/protocols/consensus/index.js';
-import { encodeRecord, recordKey } from '../../../../src/protocols/transaction/common/record.js';
+} from '../../../../src/protocols/consensus/index.ts';
+import { encodeRecord, recordKey } from '../../../../src/protocols/transaction/common/record.ts';
 import {
   type CommandOperation,
   commandBytesOf,
   receiptKey,
   writeCommand,
-} from '../../../../src/protocols/transaction/index.js';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
+} from '../../../../src/protocols/transaction/index.ts';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
 import {
   isShortCommand,
   recordIn,
   wholeCommandBytes,
   writeWholeCommand,
-} from '../../../../src/storage/state/index.js';
-import { checkCommand } from '../../../../src/storage/state/records/command.js';
-import { dataRange } from '../../../../src/store/backup/restore-source.js';
-import { addEntries } from '../../../../src/store/core/index.js';
-import { ChangePageBuilder, changesGone, commandsIn } from '../../../../src/store/watch/index.js';
-import * as fc from '../../../fixtures/properties.js';
+} from '../../../../src/storage/state/index.ts';
+import { checkCommand } from '../../../../src/storage/state/records/command.ts';
+import { dataRange } from '../../../../src/store/backup/restore-source.ts';
+import { addEntries } from '../../../../src/store/core/index.ts';
+import { ChangePageBuilder, changesGone, commandsIn } from '../../../../src/store/watch/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 const always: ShorteningRules = { isAllowed: true, loggedBytes: () => 0, reachBytes: 0 };
 const long = limits.referencedBytesMin;

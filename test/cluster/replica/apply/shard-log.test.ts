@@ -1,9 +1,9 @@
 /** The log of a shard: a ring before a group, with a scripted replica in the group's place. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { PreparedWrites } from '../../../../src/cluster/replica/apply/prepared-writes.js';
-import { PositionQueue, ShardLog } from '../../../../src/cluster/replica/apply/shard-log.js';
-import { ProposalRounds } from '../../../../src/cluster/replica/driver/proposal-rounds.js';
+import { PreparedWrites } from '../../../../src/cluster/replica/apply/prepared-writes.ts';
+import { PositionQueue, ShardLog } from '../../../../src/cluster/replica/apply/shard-log.ts';
+import { ProposalRounds } from '../../../../src/cluster/replica/driver/proposal-rounds.ts';
 import {
   blockOf,
   type EntryBlock,
@@ -11,19 +11,19 @@ import {
   type EntryName,
   entryKinds,
   logStart,
-} from '../../../../src/protocols/consensus/index.js';
-import { KiB, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { checkCommand } from '../../../../src/storage/state/records/command.js';
+} from '../../../../src/protocols/consensus/index.ts';
+import { KiB, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
+import { checkCommand } from '../../../../src/storage/state/records/command.ts';
 import {
   RingReader,
   readRecordHeader,
   recordHeaderBytes,
-} from '../../../../src/storage/wal/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { codeThrown } from '../../../fixtures/failures.js';
-import { commandOf } from '../../../storage/state/commands.js';
+} from '../../../../src/storage/wal/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { codeThrown } from '../../../fixtures/failures.ts';
+import { commandOf } from '../../../storage/state/commands.ts';
 
 /** Plays the replica's side: keeps what is proposed as blocks of one log. */
 class PlayedReplica {

@@ -1,10 +1,10 @@
 /** On disks that others fill, the rest of the log is kept for elections. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DiskRoom } from '../../../../src/cluster/replica/driver/disk-room.js';
-import { watchPinnedSegments } from '../../../../src/cluster/replica/driver/pinned-segments.js';
-import { isThemisError, KiB } from '../../../../src/runtime/base/index.js';
-import { type SpaceLevel, spaceLevels } from '../../../../src/storage/wal/index.js';
+import { DiskRoom } from '../../../../src/cluster/replica/driver/disk-room.ts';
+import { watchPinnedSegments } from '../../../../src/cluster/replica/driver/pinned-segments.ts';
+import { isThemisError, KiB } from '../../../../src/runtime/base/index.ts';
+import { type SpaceLevel, spaceLevels } from '../../../../src/storage/wal/index.ts';
 
 /** Node 1 of three, whose disks are all full. */
 function fullRoom() {

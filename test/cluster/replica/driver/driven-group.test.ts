@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { DrivenGroup } from '../../../../src/cluster/replica/driver/driven-group.js';
-import { ThemisError as Failure, type ThemisError } from '../../../../src/runtime/base/index.js';
-import { notLeader } from '../../../../src/store/contract/index.js';
+import { DrivenGroup } from '../../../../src/cluster/replica/driver/driven-group.ts';
+import { ThemisError as Failure, type ThemisError } from '../../../../src/runtime/base/index.ts';
+import { notLeader } from '../../../../src/store/contract/index.ts';
 
 function world(isJournalled = false) {
   const told: string[] = [];

@@ -1,8 +1,8 @@
 /** Whether a node may lead: a log that owes, a full disk, a loop that stood still. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Fitness, fitnessBounds } from '../../../../src/cluster/replica/driver/fitness.js';
-import { limits } from '../../../../src/runtime/config/index.js';
+import { Fitness, fitnessBounds } from '../../../../src/cluster/replica/driver/fitness.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
 
 const bounds = { logStallMs: 100, loopStallMs: 50, recoveryMs: 200 };
 

@@ -1,12 +1,12 @@
 /** Journals into a log that is full, slow, or has to raise its ceiling first. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { JournalQueue } from '../../../../src/cluster/replica/driver/journal-queue.js';
-import { ballotOf } from '../../../../src/protocols/consensus/ballot.js';
-import { type JournalRecord, recordBytes } from '../../../../src/protocols/consensus/index.js';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import type { Log } from '../../../../src/storage/wal/index.js';
+import { JournalQueue } from '../../../../src/cluster/replica/driver/journal-queue.ts';
+import { ballotOf } from '../../../../src/protocols/consensus/ballot.ts';
+import { type JournalRecord, recordBytes } from '../../../../src/protocols/consensus/index.ts';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
+import type { Log } from '../../../../src/storage/wal/index.ts';
 
 const promise = (epoch: number): JournalRecord => ({
   type: 'promise',

@@ -1,13 +1,13 @@
 /** Three nodes in memory: quorum syncs, full disks and rings, read indexes, and stopping. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Outbox } from '../../../../src/cluster/replica/driver/node-driver.js';
-import { decodePacket, type Envelope } from '../../../../src/protocols/consensus/index.js';
-import { KiB } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import { command, World } from '../../../api/database/replica-world.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
+import { Outbox } from '../../../../src/cluster/replica/driver/node-driver.ts';
+import { decodePacket, type Envelope } from '../../../../src/protocols/consensus/index.ts';
+import { KiB } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import { command, World } from '../../../api/database/replica-world.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
 
 test('nothing is committed before a quorum has it durable', async () => {
   const world = new World();

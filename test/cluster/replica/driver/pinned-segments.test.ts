@@ -1,12 +1,12 @@
 /** How often a node's log makes a replica link its tables, by the size of its state. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { watchPinnedSegments } from '../../../../src/cluster/replica/driver/pinned-segments.js';
-import { GiB, MiB } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { SealedSegments } from '../../../../src/storage/wal/sealed-segments.js';
-import { Checkpoint } from '../../../../src/store/core/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { watchPinnedSegments } from '../../../../src/cluster/replica/driver/pinned-segments.ts';
+import { GiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { SealedSegments } from '../../../../src/storage/wal/sealed-segments.ts';
+import { Checkpoint } from '../../../../src/store/core/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const { segmentFileBytes } = limits;
 

@@ -2,16 +2,16 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { isDamage } from '../../../../src/cluster/replica/host/open-errors.js';
-import type { ShardHost } from '../../../../src/cluster/replica/host/shard-host.js';
-import type { SnapshotProgress } from '../../../../src/protocols/consensus/index.js';
-import { KiB, MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
-import { transferLeader } from '../../member/embedded/transfer-leader.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { isDamage } from '../../../../src/cluster/replica/host/open-errors.ts';
+import type { ShardHost } from '../../../../src/cluster/replica/host/shard-host.ts';
+import type { SnapshotProgress } from '../../../../src/protocols/consensus/index.ts';
+import { KiB, MiB, must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { transferLeader } from '../../member/embedded/transfer-leader.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -4,16 +4,16 @@ import * as assert from 'uvu/assert';
 import {
   RangeExchange,
   type RangeExchangeDeps,
-} from '../../../../src/cluster/replica/repair/range-exchange.js';
+} from '../../../../src/cluster/replica/repair/range-exchange.ts';
 import {
   rangeAnswerCodec,
   rangeQueryCodec,
-} from '../../../../src/cluster/replica/repair/range-messages.js';
-import type { OpenReplica } from '../../../../src/cluster/replica/shard/open-replica.js';
-import { bufferOf } from '../../../../src/runtime/base/index.js';
-import { bodyOf, bodyReader } from '../../../../src/runtime/codec/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/cluster/replica/repair/range-messages.ts';
+import type { OpenReplica } from '../../../../src/cluster/replica/shard/open-replica.ts';
+import { bufferOf } from '../../../../src/runtime/base/index.ts';
+import { bodyOf, bodyReader } from '../../../../src/runtime/codec/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 type Backend = RangeExchangeDeps['backend'];
 type Pass = ReturnType<Backend['background']['begin']>;

@@ -1,33 +1,33 @@
 /** A snapshot's file on its way to a member: whole, in parts, damaged, interrupted, repeated. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeDriver } from '../../../../src/cluster/replica/driver/node-driver.js';
+import type { NodeDriver } from '../../../../src/cluster/replica/driver/node-driver.ts';
 import {
   type InstalledSnapshot,
   SnapshotReceiver,
-} from '../../../../src/cluster/replica/repair/snapshot-receiver.js';
-import { SnapshotSender } from '../../../../src/cluster/replica/repair/snapshot-sender.js';
+} from '../../../../src/cluster/replica/repair/snapshot-receiver.ts';
+import { SnapshotSender } from '../../../../src/cluster/replica/repair/snapshot-sender.ts';
 import type {
   GroupMessage,
   PaxosGroup,
   SnapshotPart,
-} from '../../../../src/protocols/consensus/index.js';
-import { KiB } from '../../../../src/runtime/base/index.js';
-import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
+} from '../../../../src/protocols/consensus/index.ts';
+import { KiB } from '../../../../src/runtime/base/index.ts';
+import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
 import {
   adoptSnapshot,
   openSnapshot,
   SnapshotWriter,
   snapshotPath,
-} from '../../../../src/storage/wal/index.js';
-import { firstMembership } from '../../../../src/store/core/log/first-group.js';
+} from '../../../../src/storage/wal/index.ts';
+import { firstMembership } from '../../../../src/store/core/log/first-group.ts';
 import {
   FaultyFileSystem,
   ManualClock,
   MemoryFileSystem,
   memoryTimers,
-} from '../../../doubles/index.js';
+} from '../../../doubles/index.ts';
 
 const identity = { clusterId: new Uint8Array(16).fill(1), nodeId: new Uint8Array(16).fill(2) };
 const sessions = Uint8Array.of(1, 2, 3);

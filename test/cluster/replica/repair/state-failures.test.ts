@@ -3,24 +3,24 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { StateFailure } from '../../../../src/cluster/replica/repair/state-failure.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { StateFailure } from '../../../../src/cluster/replica/repair/state-failure.ts';
 import {
   Deferred,
   type ErrorCode,
   MiB,
   must,
   ThemisError,
-} from '../../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
-import { keepProcessAlive, type Timers } from '../../../../src/runtime/io/index.js';
-import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index.js';
-import { corrupt } from '../../../../src/storage/state/records/state-record.js';
-import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
-import { stateRepairs } from '../../../fixtures/state-repairs.js';
-import { pass, virtualTimers } from '../../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, openOnDisk } from '../../../worlds/embedded.js';
-import { transferLeader } from '../../member/embedded/transfer-leader.js';
+} from '../../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../../src/runtime/config/index.ts';
+import { keepProcessAlive, type Timers } from '../../../../src/runtime/io/index.ts';
+import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index.ts';
+import { corrupt } from '../../../../src/storage/state/records/state-record.ts';
+import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.ts';
+import { stateRepairs } from '../../../fixtures/state-repairs.ts';
+import { pass, virtualTimers } from '../../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, openOnDisk } from '../../../worlds/embedded.ts';
+import { transferLeader } from '../../member/embedded/transfer-leader.ts';
 
 const release = keepProcessAlive();
 test.after(release);

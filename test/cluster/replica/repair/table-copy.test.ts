@@ -6,16 +6,16 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { MiB, must, type ThemisError } from '../../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
-import { expiringStateFormat, writeStateMeta } from '../../../../src/storage/state/index.js';
-import { levelStores } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
-import { encodeCurrent } from '../../../../src/storage/state/records/state-record.js';
-import { tableDeps } from '../../../../src/storage/tables/index.js';
-import { tableCopyTasks as tasks } from '../../../../src/store/core/state-files/table-copy.js';
-import { testAddon } from '../../../fixtures/addon.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../../src/index.ts';
+import { MiB, must, type ThemisError } from '../../../../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../../../../src/runtime/io/index.ts';
+import { expiringStateFormat, writeStateMeta } from '../../../../src/storage/state/index.ts';
+import { levelStores } from '../../../../src/storage/state/kv/key-value-store-leveldb.ts';
+import { encodeCurrent } from '../../../../src/storage/state/records/state-record.ts';
+import { tableDeps } from '../../../../src/storage/tables/index.ts';
+import { tableCopyTasks as tasks } from '../../../../src/store/core/state-files/table-copy.ts';
+import { testAddon } from '../../../fixtures/addon.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const options = { replicas: 3, shards: 1, snapshotLogBytes: MiB, valueEncoding: 'buffer' } as const;
 

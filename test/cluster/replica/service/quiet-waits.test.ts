@@ -2,9 +2,9 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, MemoryNetwork, within } from '../../../../src/runtime/io/index.js';
-import { virtualTimers } from '../../../fixtures/virtual-runtime.js';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive, MemoryNetwork, within } from '../../../../src/runtime/io/index.ts';
+import { virtualTimers } from '../../../fixtures/virtual-runtime.ts';
 import {
   backendOnDisk,
   bytes,
@@ -12,7 +12,7 @@ import {
   newDisk,
   openOnBackends,
   openOnDisk,
-} from '../../../worlds/embedded.js';
+} from '../../../worlds/embedded.ts';
 
 test.after(keepProcessAlive());
 

@@ -2,12 +2,12 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ShardHost } from '../../../../src/cluster/replica/host/shard-host.js';
-import { ReplicaService } from '../../../../src/cluster/replica/service/replica-service.js';
-import type { OpenReplica } from '../../../../src/cluster/replica/shard/open-replica.js';
-import { codeOf, isThemisError, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import type { ShardHost } from '../../../../src/cluster/replica/host/shard-host.ts';
+import { ReplicaService } from '../../../../src/cluster/replica/service/replica-service.ts';
+import type { OpenReplica } from '../../../../src/cluster/replica/shard/open-replica.ts';
+import { codeOf, isThemisError, must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -3,9 +3,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReadBarriers } from '../../../../src/cluster/replica/shard/read-barriers.js';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { notLeader } from '../../../../src/store/contract/index.js';
+import { ReadBarriers } from '../../../../src/cluster/replica/shard/read-barriers.ts';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { notLeader } from '../../../../src/store/contract/index.ts';
 
 test('a commit that no caller awaits is no unhandled rejection', async () => {
   const deps: unknown[] = [

@@ -1,9 +1,9 @@
 /** Sessions at a leader: nothing enters the log twice, or behind what was refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WriteSessions } from '../../../../src/cluster/replica/shard/write-sessions.js';
-import { entryKinds, WriteSessionTable } from '../../../../src/protocols/consensus/index.js';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
+import { WriteSessions } from '../../../../src/cluster/replica/shard/write-sessions.ts';
+import { entryKinds, WriteSessionTable } from '../../../../src/protocols/consensus/index.ts';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
 
 /** A log that commits what a test lets it. */
 function world() {

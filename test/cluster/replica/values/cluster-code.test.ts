@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOfCluster, keptCode } from '../../../../src/cluster/replica/values/cluster-code.js';
-import type { Code } from '../../../../src/storage/blob/index.js';
-import * as fc from '../../../fixtures/properties.js';
-import { layouts, leastLosses, shapeOf } from '../../../fixtures/zone-layouts.js';
+import { codeOfCluster, keptCode } from '../../../../src/cluster/replica/values/cluster-code.ts';
+import type { Code } from '../../../../src/storage/blob/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { layouts, leastLosses, shapeOf } from '../../../fixtures/zone-layouts.ts';
 
 const shape = (nodes: number, replicas = 3) => shapeOf('a'.repeat(nodes), replicas);
 const textOf = ({ data, parity }: Code): string => `${data}+${parity}`;

@@ -2,23 +2,23 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withCopies } from '../../../../src/cluster/replica/values/cluster-code.js';
-import { ClusterFragmentHosts } from '../../../../src/cluster/replica/values/cluster-fragment-hosts.js';
-import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.js';
-import { unmetered, type WorkMeter } from '../../../../src/runtime/background/index.js';
-import { codeOf, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import { repairStripes } from '../../../../src/storage/blob/blob-repair.js';
+import { withCopies } from '../../../../src/cluster/replica/values/cluster-code.ts';
+import { ClusterFragmentHosts } from '../../../../src/cluster/replica/values/cluster-fragment-hosts.ts';
+import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.ts';
+import { unmetered, type WorkMeter } from '../../../../src/runtime/background/index.ts';
+import { codeOf, must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import { repairStripes } from '../../../../src/storage/blob/blob-repair.ts';
 import {
   type BlobCompute,
   decodeManifest,
   SharedSlab,
-} from '../../../../src/storage/blob/index.js';
-import type { FragmentNode } from '../../../../src/store/contract/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { listBlobs } from '../../../storage/blob/catalog-twin.js';
+} from '../../../../src/storage/blob/index.ts';
+import type { FragmentNode } from '../../../../src/store/contract/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { listBlobs } from '../../../storage/blob/catalog-twin.ts';
 
 const { manifest: encoded, key } = must(listBlobs([1], 0, 1)[0], 'one value of 1+1');
 

@@ -2,13 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FragmentBalance } from '../../../../src/cluster/replica/values/fragment-balance.js';
-import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { fragmentStride, type Manifest } from '../../../../src/storage/blob/index.js';
-import { planStripe } from '../../../../src/storage/blob/stripe-plan.js';
-import * as fc from '../../../fixtures/properties.js';
-import { layouts, lossesOf } from '../../../fixtures/zone-layouts.js';
+import { FragmentBalance } from '../../../../src/cluster/replica/values/fragment-balance.ts';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { fragmentStride, type Manifest } from '../../../../src/storage/blob/index.ts';
+import { planStripe } from '../../../../src/storage/blob/stripe-plan.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { layouts, lossesOf } from '../../../fixtures/zone-layouts.ts';
 
 interface Value {
   readonly shard: number;

@@ -2,13 +2,13 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.js';
-import { MiB, must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
-import { serveCluster } from '../../../worlds/served-cluster.js';
-import { transferLeader } from '../../member/embedded/transfer-leader.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.ts';
+import { MiB, must } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { serveCluster } from '../../../worlds/served-cluster.ts';
+import { transferLeader } from '../../member/embedded/transfer-leader.ts';
 
 const release = keepProcessAlive();
 test.after(release);

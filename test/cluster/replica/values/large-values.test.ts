@@ -2,13 +2,13 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';
-import { MiB, must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.js';
-import { StreamSource } from '../../../../src/store/writes/stream-source.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
-import { serveCluster } from '../../../worlds/served-cluster.js';
-import { transferLeader } from '../../member/embedded/transfer-leader.js';
+import type { RoutedStore } from '../../../../src/cluster/router/routed-store.ts';
+import { MiB, must } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { StreamSource } from '../../../../src/store/writes/stream-source.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { serveCluster } from '../../../worlds/served-cluster.ts';
+import { transferLeader } from '../../member/embedded/transfer-leader.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -2,15 +2,15 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';
-import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import type { RepairJob, RepairRequest } from '../../../../src/storage/blob/index.js';
-import { pass } from '../../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
-import { serveCluster } from '../../../worlds/served-cluster.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import type { RoutedStore } from '../../../../src/cluster/router/routed-store.ts';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import type { RepairJob, RepairRequest } from '../../../../src/storage/blob/index.ts';
+import { pass } from '../../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { serveCluster } from '../../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -2,14 +2,14 @@
 // virtual-time: whole clusters in memory
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';
-import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.js';
-import { StreamSource } from '../../../../src/store/writes/stream-source.js';
-import { pass } from '../../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
-import { serveCluster } from '../../../worlds/served-cluster.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import type { RoutedStore } from '../../../../src/cluster/router/routed-store.ts';
+import { codeOf, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { StreamSource } from '../../../../src/store/writes/stream-source.ts';
+import { pass } from '../../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { serveCluster } from '../../../worlds/served-cluster.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -3,20 +3,20 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { FragmentUpkeep } from '../../../../src/cluster/replica/values/fragment-upkeep.js';
-import type { LocalFragments } from '../../../../src/cluster/replica/values/local-fragments.js';
-import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.js';
-import { unmetered } from '../../../../src/runtime/background/index.js';
-import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
-import { type Clock, keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
-import { defineRepairMetrics } from '../../../../src/storage/blob/index.js';
-import { backgroundOn } from '../../../doubles/index.js';
-import { pass, virtualClock, virtualTimers } from '../../../fixtures/virtual-runtime.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { FragmentUpkeep } from '../../../../src/cluster/replica/values/fragment-upkeep.ts';
+import type { LocalFragments } from '../../../../src/cluster/replica/values/local-fragments.ts';
+import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.ts';
+import { unmetered } from '../../../../src/runtime/background/index.ts';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
+import { type Clock, keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
+import { defineRepairMetrics } from '../../../../src/storage/blob/index.ts';
+import { backgroundOn } from '../../../doubles/index.ts';
+import { pass, virtualClock, virtualTimers } from '../../../fixtures/virtual-runtime.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

@@ -2,22 +2,22 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOfCluster, keptCode } from '../../../../src/cluster/replica/values/cluster-code.js';
-import { ClusterFragmentHosts } from '../../../../src/cluster/replica/values/cluster-fragment-hosts.js';
-import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.js';
-import { unmetered, type WorkMeter } from '../../../../src/runtime/background/index.js';
-import { codeOf, GiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import { repairStripes } from '../../../../src/storage/blob/blob-repair.js';
-import { type BlobCompute, type Code, SharedSlab } from '../../../../src/storage/blob/index.js';
-import { layoutOf } from '../../../../src/storage/blob/stripe-layout.js';
-import { planValue } from '../../../../src/storage/blob/stripe-plan.js';
-import type { FragmentNode } from '../../../../src/store/contract/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import * as fc from '../../../fixtures/properties.js';
-import { shapeOf } from '../../../fixtures/zone-layouts.js';
+import { codeOfCluster, keptCode } from '../../../../src/cluster/replica/values/cluster-code.ts';
+import { ClusterFragmentHosts } from '../../../../src/cluster/replica/values/cluster-fragment-hosts.ts';
+import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.ts';
+import { unmetered, type WorkMeter } from '../../../../src/runtime/background/index.ts';
+import { codeOf, GiB, must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import { repairStripes } from '../../../../src/storage/blob/blob-repair.ts';
+import { type BlobCompute, type Code, SharedSlab } from '../../../../src/storage/blob/index.ts';
+import { layoutOf } from '../../../../src/storage/blob/stripe-layout.ts';
+import { planValue } from '../../../../src/storage/blob/stripe-plan.ts';
+import type { FragmentNode } from '../../../../src/store/contract/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { shapeOf } from '../../../fixtures/zone-layouts.ts';
 
 const { blockBytes } = limits;
 /** Of each fragment, whose first byte of data is its number. */

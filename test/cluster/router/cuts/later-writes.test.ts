@@ -1,8 +1,8 @@
 /** Writes that a snapshot adds to a shard's version. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LaterWrites } from '../../../../src/cluster/router/cuts/later-writes.js';
-import { ListCursor } from '../../../../src/store/scans/index.js';
+import { LaterWrites } from '../../../../src/cluster/router/cuts/later-writes.ts';
+import { ListCursor } from '../../../../src/store/scans/index.ts';
 
 const empty = new ListCursor([], {});
 

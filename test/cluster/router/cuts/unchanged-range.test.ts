@@ -1,19 +1,19 @@
 /** A scan without a pause counts only the answers of leaders that a majority confirms. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { UnchangedRange } from '../../../../src/cluster/router/cuts/unchanged-range.js';
-import { ScanPoints } from '../../../../src/cluster/router/reads/leader-round.js';
-import { WitnessedReads } from '../../../../src/cluster/router/reads/witnessed-reads.js';
-import type { ShardLeader } from '../../../../src/cluster/router/routes/shard-leader.js';
-import type { ShardCommits } from '../../../../src/protocols/transaction/index.js';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
+import { UnchangedRange } from '../../../../src/cluster/router/cuts/unchanged-range.ts';
+import { ScanPoints } from '../../../../src/cluster/router/reads/leader-round.ts';
+import { WitnessedReads } from '../../../../src/cluster/router/reads/witnessed-reads.ts';
+import type { ShardLeader } from '../../../../src/cluster/router/routes/shard-leader.ts';
+import type { ShardCommits } from '../../../../src/protocols/transaction/index.ts';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
 import {
   notLeader,
   type ShardService,
   type WitnessAnswer,
-} from '../../../../src/store/contract/index.js';
-import { ListCursor } from '../../../../src/store/scans/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/store/contract/index.ts';
+import { ListCursor } from '../../../../src/store/scans/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const agreed: WitnessAnswer = { incarnation: 1, boot: 1, ballot: 7 };
 const groups = [1, 2, 3];

@@ -2,12 +2,12 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReadDeadlines } from '../../../../src/cluster/router/reads/read-deadlines.js';
-import type { Attempt } from '../../../../src/protocols/transaction/index.js';
-import { codeOf, type KeyRange } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { OrderedWrites } from '../../../../src/store/writes/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { ReadDeadlines } from '../../../../src/cluster/router/reads/read-deadlines.ts';
+import type { Attempt } from '../../../../src/protocols/transaction/index.ts';
+import { codeOf, type KeyRange } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { OrderedWrites } from '../../../../src/store/writes/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const a = Buffer.from('a');
 const b = Buffer.from('b');

@@ -1,11 +1,11 @@
 /** Writes pass a read for a lost shard, and not for an election, a long way or a slow cluster. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SilentShards } from '../../../../src/cluster/router/reads/silent-shards.js';
-import type { ShardLeader } from '../../../../src/cluster/router/routes/shard-leader.js';
-import type { KeyShards } from '../../../../src/protocols/metadata/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { VirtualTime } from '../../../network/resilience/virtual-time.js';
+import { SilentShards } from '../../../../src/cluster/router/reads/silent-shards.ts';
+import type { ShardLeader } from '../../../../src/cluster/router/routes/shard-leader.ts';
+import type { KeyShards } from '../../../../src/protocols/metadata/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { VirtualTime } from '../../../network/resilience/virtual-time.ts';
 
 const lostMs = limits.leaderWaitMs;
 

@@ -1,17 +1,17 @@
 /** Which answers of followers prove a read, and what slow or failing followers cost. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WitnessedReads } from '../../../../src/cluster/router/reads/witnessed-reads.js';
-import { ShardLeader } from '../../../../src/cluster/router/routes/shard-leader.js';
-import { must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { pause } from '../../../../src/runtime/io/index.js';
+import { WitnessedReads } from '../../../../src/cluster/router/reads/witnessed-reads.ts';
+import { ShardLeader } from '../../../../src/cluster/router/routes/shard-leader.ts';
+import { must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { pause } from '../../../../src/runtime/io/index.ts';
 import type {
   NodeLink,
   ShardService,
   WitnessAnswer,
-} from '../../../../src/store/contract/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/store/contract/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const agreed: WitnessAnswer = { incarnation: 1, boot: 1, ballot: 5 };
 /** The leader's round with its followers. */

@@ -1,9 +1,9 @@
 /** Commits over several shards whose connection is lost before a call is answered. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { routedCommits } from '../../../../src/cluster/router/routes/routed-commits.js';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import type { ShardService } from '../../../../src/store/contract/shard-service.js';
+import { routedCommits } from '../../../../src/cluster/router/routes/routed-commits.ts';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import type { ShardService } from '../../../../src/store/contract/shard-service.ts';
 
 /** Loses the connection to the first node that it calls. */
 class LosingLeader {

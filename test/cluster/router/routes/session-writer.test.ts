@@ -4,13 +4,13 @@ import * as assert from 'uvu/assert';
 import {
   SessionWriter,
   type SessionWriterDeps,
-} from '../../../../src/cluster/router/routes/session-writer.js';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { lookMs } from '../../../../src/runtime/io/time/event-loop-ref.js';
-import { hasCode } from '../../../fixtures/failures.js';
-import { leaderWaitMs, PlayedNodes } from '../played-nodes.js';
+} from '../../../../src/cluster/router/routes/session-writer.ts';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { lookMs } from '../../../../src/runtime/io/time/event-loop-ref.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
+import { leaderWaitMs, PlayedNodes } from '../played-nodes.ts';
 
 function world(options: Partial<SessionWriterDeps> = {}) {
   const nodes = new PlayedNodes();

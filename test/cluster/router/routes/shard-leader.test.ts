@@ -1,9 +1,9 @@
 /** The way to a shard: finds the node that leads, goes on at the next one, and gives up in time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RoutedValues } from '../../../../src/cluster/router/values/routed-values.js';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { leaderWaitMs, PlayedNodes } from '../played-nodes.js';
+import { RoutedValues } from '../../../../src/cluster/router/values/routed-values.ts';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { leaderWaitMs, PlayedNodes } from '../played-nodes.ts';
 
 const read = async (nodes: PlayedNodes): Promise<string> => {
   const [value] = await nodes.route.call((service) => {

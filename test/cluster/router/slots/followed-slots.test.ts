@@ -1,9 +1,9 @@
 /** A router follows the slot map until it has passed every shard that refused a call. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FollowedSlots } from '../../../../src/cluster/router/slots/followed-slots.js';
-import { SlotMap, shardNumber } from '../../../../src/protocols/metadata/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { FollowedSlots } from '../../../../src/cluster/router/slots/followed-slots.ts';
+import { SlotMap, shardNumber } from '../../../../src/protocols/metadata/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 test('a refusal during the switch to an earlier map leads on to the next one', async () => {
   const renamed = (map: SlotMap, group: number) => {

@@ -1,8 +1,8 @@
 /** The search for the outcome of a commit, at a played home shard. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { askedOutcome } from '../../../../src/cluster/router/transactions/commit-outcome.js';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
+import { askedOutcome } from '../../../../src/cluster/router/transactions/commit-outcome.ts';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
 
 interface PlayedHome {
   /** The unconfirmed answer of a node that takes itself for the leader. */

@@ -1,8 +1,8 @@
 /** A client runs a transaction again when told that its commit never arrived. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RecentCommits } from '../../../../src/cluster/router/transactions/recent-commits.js';
-import { nodeClock } from '../../../../src/runtime/io/index.js';
+import { RecentCommits } from '../../../../src/cluster/router/transactions/recent-commits.ts';
+import { nodeClock } from '../../../../src/runtime/io/index.ts';
 
 test('a commit reported as lost is refused, however many others arrive before it', async () => {
   const commits = new RecentCommits(nodeClock());

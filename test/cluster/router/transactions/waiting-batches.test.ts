@@ -1,8 +1,8 @@
 /** Batches that wait for each other are refused together when their shards have no leader. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WaitingBatches } from '../../../../src/cluster/router/transactions/waiting-batches.js';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
+import { WaitingBatches } from '../../../../src/cluster/router/transactions/waiting-batches.ts';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
 
 const lost = new ThemisError('THEMIS_UNAVAILABLE', 'No leader.');
 const refuse = (): Promise<never> => Promise.reject(lost);

@@ -1,10 +1,10 @@
 /** A repair of a cluster tells a job that failed from one that its caller may not start. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RoutedRepair } from '../../../../src/cluster/router/values/routed-repair.js';
-import { codeOf, type ErrorCode, ThemisError } from '../../../../src/runtime/base/index.js';
-import { nothingRepaired } from '../../../../src/store/contract/index.js';
-import { ManualClock } from '../../../doubles/index.js';
+import { RoutedRepair } from '../../../../src/cluster/router/values/routed-repair.ts';
+import { codeOf, type ErrorCode, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { nothingRepaired } from '../../../../src/store/contract/index.ts';
+import { ManualClock } from '../../../doubles/index.ts';
 
 function outcomeOf(code: ErrorCode): Promise<unknown> {
   const call = () => Promise.reject(new ThemisError(code, 'refused'));

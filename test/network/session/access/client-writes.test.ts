@@ -2,27 +2,27 @@
 import { randomUUID } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { recordKeyOf as requestKeyOf } from '../../../../src/api/server/idempotent-write.js';
-import { checkClientTargets } from '../../../../src/network/session/access/client-writes.js';
-import { operationTargets } from '../../../../src/network/session/calls/arguments.js';
-import { fenceKeyOf, fenceWrite, recordKeyOf } from '../../../../src/protocols/leases/index.js';
-import { LeaseQueue } from '../../../../src/protocols/leases/lease-queue.js';
-import { decodeRecord, newRecord } from '../../../../src/protocols/saga/saga-record.js';
-import { statusOf } from '../../../../src/protocols/saga/saga-status.js';
-import { receiptKey } from '../../../../src/protocols/transaction/index.js';
-import { codeOf, isBytes, latin1 } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import * as reservedKeys from '../../../../src/storage/state/records/reserved-keys.js';
-import { floorAbove } from '../../../../src/storage/state/records/version-floor.js';
-import { haveSameCommands, originPoint } from '../../../../src/store/backup/archive/history.js';
-import { lineageKey, lineageOf, lineageWrite } from '../../../../src/store/backup/lineage.js';
+import { recordKeyOf as requestKeyOf } from '../../../../src/api/server/idempotent-write.ts';
+import { checkClientTargets } from '../../../../src/network/session/access/client-writes.ts';
+import { operationTargets } from '../../../../src/network/session/calls/arguments.ts';
+import { fenceKeyOf, fenceWrite, recordKeyOf } from '../../../../src/protocols/leases/index.ts';
+import { LeaseQueue } from '../../../../src/protocols/leases/lease-queue.ts';
+import { decodeRecord, newRecord } from '../../../../src/protocols/saga/saga-record.ts';
+import { statusOf } from '../../../../src/protocols/saga/saga-status.ts';
+import { receiptKey } from '../../../../src/protocols/transaction/index.ts';
+import { codeOf, isBytes, latin1 } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import * as reservedKeys from '../../../../src/storage/state/records/reserved-keys.ts';
+import { floorAbove } from '../../../../src/storage/state/records/version-floor.ts';
+import { haveSameCommands, originPoint } from '../../../../src/store/backup/archive/history.ts';
+import { lineageKey, lineageOf, lineageWrite } from '../../../../src/store/backup/lineage.ts';
 import {
   decodeRestore,
   restoreFenceKey,
   restoreKey,
   restoreText,
-} from '../../../../src/store/contract/restore-record.js';
-import type { WriteOperation } from '../../../../src/store/writes/index.js';
+} from '../../../../src/store/contract/restore-record.ts';
+import type { WriteOperation } from '../../../../src/store/writes/index.ts';
 
 const reserved = (name: string) =>
   Buffer.concat([reservedKeys.reservedKeysStart, Buffer.from(name)]);

@@ -1,11 +1,11 @@
 /** Rounds of questions to all nodes, of which one is late. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { askNodes, RemoteNode, simultaneous } from '../../../../src/network/session/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { memoryFramePorts } from '../../../../src/runtime/io/index.js';
-import type { NodeAnswer } from '../../../../src/store/contract/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { askNodes, RemoteNode, simultaneous } from '../../../../src/network/session/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { memoryFramePorts } from '../../../../src/runtime/io/index.ts';
+import type { NodeAnswer } from '../../../../src/store/contract/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 function answerOf(node: number, kernel: string): NodeAnswer {
   return { node, report: { kernel, findings: [], groups: [] } };

@@ -1,19 +1,19 @@
 /** Clients of a shard that answers ten writes a millisecond, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Resources } from '../../../../src/network/frames/index.js';
-import { CallPolicy, ClientShares } from '../../../../src/network/resilience/index.js';
-import { methods } from '../../../../src/network/session/calls/table.js';
+import { Resources } from '../../../../src/network/frames/index.ts';
+import { CallPolicy, ClientShares } from '../../../../src/network/resilience/index.ts';
+import { methods } from '../../../../src/network/session/calls/table.ts';
 import {
   NodeLoad,
   SessionAdmission,
-} from '../../../../src/network/session/node-server/node-load.js';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
-import { bodyReader } from '../../../../src/runtime/codec/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
-import { VirtualTime } from '../../resilience/virtual-time.js';
+} from '../../../../src/network/session/node-server/node-load.ts';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
+import { bodyReader } from '../../../../src/runtime/codec/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
+import { VirtualTime } from '../../resilience/virtual-time.ts';
 
 const capacity = 10;
 const tripMs = 4;

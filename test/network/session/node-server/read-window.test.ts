@@ -2,16 +2,16 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Answerer, Caller } from '../../../../src/network/frames/index.js';
-import { unlimitedShare } from '../../../../src/network/resilience/index.js';
-import { handlersOf } from '../../../../src/network/session/calls/binding.js';
-import { methodOf, methods } from '../../../../src/network/session/calls/table.js';
-import { ReadWindow } from '../../../../src/network/session/node-server/read-window.js';
-import { SessionAnswers } from '../../../../src/network/session/node-server/session-answers.js';
-import { Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { memoryFramePorts } from '../../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { Answerer, Caller } from '../../../../src/network/frames/index.ts';
+import { unlimitedShare } from '../../../../src/network/resilience/index.ts';
+import { handlersOf } from '../../../../src/network/session/calls/binding.ts';
+import { methodOf, methods } from '../../../../src/network/session/calls/table.ts';
+import { ReadWindow } from '../../../../src/network/session/node-server/read-window.ts';
+import { SessionAnswers } from '../../../../src/network/session/node-server/session-answers.ts';
+import { Deferred, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { memoryFramePorts } from '../../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const { readWindowSlots: slots } = limits;
 

@@ -1,12 +1,12 @@
 /** Pages of a scan as callers get them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { entries } from '../../../../src/network/session/calls/codecs.js';
-import { ServedCursor } from '../../../../src/network/session/server/served-cursor.js';
-import { bodyReader } from '../../../../src/runtime/codec/index.js';
-import type { StoreCursor, StoreEntry } from '../../../../src/storage/state/index.js';
-import { PinnedCursor } from '../../../../src/store/scans/pinned-cursor.js';
-import { lastingPins } from '../../../api/database/lasting-pins.js';
+import { entries } from '../../../../src/network/session/calls/codecs.ts';
+import { ServedCursor } from '../../../../src/network/session/server/served-cursor.ts';
+import { bodyReader } from '../../../../src/runtime/codec/index.ts';
+import type { StoreCursor, StoreEntry } from '../../../../src/storage/state/index.ts';
+import { PinnedCursor } from '../../../../src/store/scans/pinned-cursor.ts';
+import { lastingPins } from '../../../api/database/lasting-pins.ts';
 
 test('a page is full although the state returns a few entries at a time', async () => {
   let next = 0;

@@ -2,15 +2,15 @@
 import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ClientShares, type ResourceBounds } from '../../../../src/network/resilience/index.js';
+import { ClientShares, type ResourceBounds } from '../../../../src/network/resilience/index.ts';
 import {
   StripedValue,
   type ValueCaller,
-} from '../../../../src/network/session/server/striped-value.js';
-import { codeOf, Deferred, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import type { StripeRange } from '../../../../src/storage/blob/index.js';
-import { VirtualTime } from '../../resilience/virtual-time.js';
+} from '../../../../src/network/session/server/striped-value.ts';
+import { codeOf, Deferred, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import type { StripeRange } from '../../../../src/storage/blob/index.ts';
+import { VirtualTime } from '../../resilience/virtual-time.ts';
 
 const stripeBytes = 2 * limits.messagePartBytes + 100;
 const stripes = 5;

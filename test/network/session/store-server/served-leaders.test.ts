@@ -2,16 +2,16 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RemoteThemis, type Themis } from '../../../../src/api/database/index.js';
-import { Caller } from '../../../../src/network/frames/index.js';
-import { DirectLink, RemoteStore, serveStore } from '../../../../src/network/session/index.js';
-import { Deferred } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
+import { RemoteThemis, type Themis } from '../../../../src/api/database/index.ts';
+import { Caller } from '../../../../src/network/frames/index.ts';
+import { DirectLink, RemoteStore, serveStore } from '../../../../src/network/session/index.ts';
+import { Deferred } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
 import {
   keepProcessAlive,
   memoryFramePorts,
   nodeTimers,
-} from '../../../../src/runtime/io/index.js';
+} from '../../../../src/runtime/io/index.ts';
 import {
   contentsOf,
   type Machine,
@@ -19,7 +19,7 @@ import {
   type OpenedStore,
   openOn,
   powerCut,
-} from '../../../crash/memory-machine.js';
+} from '../../../crash/memory-machine.ts';
 
 const loop = { timers: nodeTimers(), keepAlive: keepProcessAlive };
 const patient = { timeoutMs: 600_000 };

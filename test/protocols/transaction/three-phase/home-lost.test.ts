@@ -1,8 +1,8 @@
 /** Three shards, of which the first loses its leader for good while a transaction commits. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ProtocolName } from '../../../../src/protocols/transaction/index.js';
-import { PlayedShards } from '../two-phase/played-shards.js';
+import type { ProtocolName } from '../../../../src/protocols/transaction/index.ts';
+import { PlayedShards } from '../two-phase/played-shards.ts';
 
 /** The coordinator and home are lost when so many writes were logged. */
 async function losesHome(protocol: ProtocolName, write: number): Promise<PlayedShards> {

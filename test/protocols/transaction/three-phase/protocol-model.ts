@@ -10,13 +10,13 @@ import {
   type Vote,
   type VotingMessage,
   type VotingState,
-} from '../../../../src/protocols/transaction/common/voting-messages.js';
-import { step } from '../../../../src/protocols/transaction/three-phase/participant.js';
+} from '../../../../src/protocols/transaction/common/voting-messages.ts';
+import { step } from '../../../../src/protocols/transaction/three-phase/participant.ts';
 import {
   findingOf,
   isMajority,
-} from '../../../../src/protocols/transaction/three-phase/recovery.js';
-import { assert, must } from '../../../../src/runtime/base/index.js';
+} from '../../../../src/protocols/transaction/three-phase/recovery.ts';
+import { assert, must } from '../../../../src/runtime/base/index.ts';
 
 export interface ModelLimits {
   readonly shards: number;

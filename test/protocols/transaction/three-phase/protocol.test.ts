@@ -1,14 +1,14 @@
 /** Three-phase commit in every order of its messages, with every loss. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { step } from '../../../../src/protocols/transaction/three-phase/participant.js';
+import { step } from '../../../../src/protocols/transaction/three-phase/participant.ts';
 import {
   elect,
   type Voters,
   verdictOf,
-} from '../../../../src/protocols/transaction/three-phase/recovery.js';
-import { must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { type Part, ProtocolModel } from './protocol-model.js';
+} from '../../../../src/protocols/transaction/three-phase/recovery.ts';
+import { must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { type Part, ProtocolModel } from './protocol-model.ts';
 
 const model = new ProtocolModel({ shards: 3, electors: 2, numberMax: 2 });
 

@@ -1,8 +1,8 @@
 /** A coordinator learns the outcome when an operator has ended its transaction meanwhile. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../../src/runtime/base/index.js';
-import { PlayedShards } from '../two-phase/played-shards.js';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { PlayedShards } from '../two-phase/played-shards.ts';
 
 /** The coordinator's pre-commit reaches the `late` shards when no record is left. */
 async function resolved(late: readonly number[], isLeaderChanged = false) {

@@ -1,9 +1,9 @@
 /** What three-phase commit has committed, as records of one moment say. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { CommitVerdict } from '../../../../src/protocols/transaction/common/voting-messages.js';
-import { VotedCommits } from '../../../../src/protocols/transaction/three-phase/voted-commits.js';
-import { codeOf } from '../../../../src/runtime/base/index.js';
+import type { CommitVerdict } from '../../../../src/protocols/transaction/common/voting-messages.ts';
+import { VotedCommits } from '../../../../src/protocols/transaction/three-phase/voted-commits.ts';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
 
 const position = { rank: 0, shards: [1, 2, 3] };
 

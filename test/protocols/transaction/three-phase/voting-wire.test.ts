@@ -1,10 +1,10 @@
 /** The messages of three-phase commit, as a node decodes them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { votingMessage } from '../../../../src/protocols/transaction/index.js';
-import { bufferOf, isThemisError } from '../../../../src/runtime/base/index.js';
-import { bodyOf, bodyReader } from '../../../../src/runtime/codec/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
+import { votingMessage } from '../../../../src/protocols/transaction/index.ts';
+import { bufferOf, isThemisError } from '../../../../src/runtime/base/index.ts';
+import { bodyOf, bodyReader } from '../../../../src/runtime/codec/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
 
 function prepare(rank: number, length: number) {
   const shards = Array.from({ length }, (_, shard) => shard);

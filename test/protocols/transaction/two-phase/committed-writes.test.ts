@@ -1,9 +1,9 @@
 /** What a moment has of transactions that are logged in one round, and not written everywhere. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodeRecord, recordKey } from '../../../../src/protocols/transaction/common/record.js';
-import { committedWrites } from '../../../../src/protocols/transaction/participant/committed-writes.js';
-import type { StoreEntry } from '../../../../src/storage/state/index.js';
+import { encodeRecord, recordKey } from '../../../../src/protocols/transaction/common/record.ts';
+import { committedWrites } from '../../../../src/protocols/transaction/participant/committed-writes.ts';
+import type { StoreEntry } from '../../../../src/storage/state/index.ts';
 
 const operations = [{ type: 'del', key: Buffer.from('k') }] as const;
 const home = encodeRecord({ kind: 'staged', home: 1, others: [2, 3], operations });

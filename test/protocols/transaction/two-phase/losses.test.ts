@@ -5,8 +5,8 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ProtocolName } from '../../../../src/protocols/transaction/index.js';
-import { type Loss, PlayedShards, type Victim } from './played-shards.js';
+import type { ProtocolName } from '../../../../src/protocols/transaction/index.ts';
+import { type Loss, PlayedShards, type Victim } from './played-shards.ts';
 
 const victims: readonly Victim[] = ['coordinator', 0, 1, 2];
 

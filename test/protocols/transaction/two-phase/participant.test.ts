@@ -5,11 +5,11 @@ import {
   defineTransactionMetrics,
   KeyLocks,
   Participant,
-} from '../../../../src/protocols/transaction/index.js';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { setImmediate } from '../../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/protocols/transaction/index.ts';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { setImmediate } from '../../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 

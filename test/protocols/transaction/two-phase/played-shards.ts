@@ -3,7 +3,7 @@
  * the state that its committed writes give; its participant is the real one.
  */
 
-import type { WriteCheck } from '../../../../src/protocols/transaction/common/write-check.js';
+import type { WriteCheck } from '../../../../src/protocols/transaction/common/write-check.ts';
 import {
   type CommandOperation,
   type CommittingShard,
@@ -16,11 +16,11 @@ import {
   type ProtocolName,
   recordKeys,
   type TransactionPeer,
-} from '../../../../src/protocols/transaction/index.js';
-import { isThemisError, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { setImmediate } from '../../../../src/runtime/io/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/protocols/transaction/index.ts';
+import { isThemisError, must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { setImmediate } from '../../../../src/runtime/io/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 interface Proposed {
   /** How many writes have come one after the other, with this one. */

@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodeRecord, recordKey } from '../../../../src/protocols/transaction/common/record.js';
+import { encodeRecord, recordKey } from '../../../../src/protocols/transaction/common/record.ts';
 import {
   type CommandOperation,
   defineTransactionMetrics,
@@ -10,10 +10,10 @@ import {
   nameOf,
   Participant,
   type TransactionPeer,
-} from '../../../../src/protocols/transaction/index.js';
-import { Deferred } from '../../../../src/runtime/base/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/protocols/transaction/index.ts';
+import { Deferred } from '../../../../src/runtime/base/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 function newLeader() {
   const clock = new ManualClock();

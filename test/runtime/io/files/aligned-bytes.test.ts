@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../../src/runtime/base/index.js';
-import { alignedBytes } from '../../../../src/runtime/io/index.js';
-import { testLinux } from '../../../runner/skip.js';
+import { MiB } from '../../../../src/runtime/base/index.ts';
+import { alignedBytes } from '../../../../src/runtime/io/index.ts';
+import { testLinux } from '../../../runner/skip.ts';
 
 test('alignedBytes gives zeroed shared bytes of the wished length', () => {
   for (const length of [0, 1, 65_536, 65_537, 1_000_000]) {

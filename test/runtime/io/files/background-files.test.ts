@@ -2,10 +2,10 @@
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { backgroundFilesOver, nodeBackgroundFiles } from '../../../../src/runtime/io/index.js';
-import { backgroundFilesContract } from '../../../contract/background-files.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { backgroundFilesOver, nodeBackgroundFiles } from '../../../../src/runtime/io/index.ts';
+import { backgroundFilesContract } from '../../../contract/background-files.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 backgroundFilesContract(test, 'memory', () => {
   const files = new MemoryFileSystem();

@@ -7,9 +7,9 @@ import {
   hasDescriptors,
   SystemError,
   withDescriptors,
-} from '../../../../src/runtime/io/index.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
-import { hasCode } from '../../../fixtures/failures.js';
+} from '../../../../src/runtime/io/index.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
 
 const path = '/dev/file';
 

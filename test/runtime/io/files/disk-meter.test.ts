@@ -1,9 +1,9 @@
 /** The meter tells a bad disk from a long queue, a long call and a starved process. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { DiskMeter } from '../../../../src/runtime/io/index.js';
-import { type KeyValueStore, withTimedReads } from '../../../../src/storage/state/index.js';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { DiskMeter } from '../../../../src/runtime/io/index.ts';
+import { type KeyValueStore, withTimedReads } from '../../../../src/storage/state/index.ts';
 
 /** Its timers fire only in `pass`, however late that is. */
 function meterOf(sample?: (folder: string) => Promise<void>) {

@@ -5,9 +5,9 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { lockFile } from '../../../../src/runtime/io/files/file-lock.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { testIf, testUnix } from '../../../runner/skip.js';
+import { lockFile } from '../../../../src/runtime/io/files/file-lock.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { testIf, testUnix } from '../../../runner/skip.ts';
 
 const testAddonLock = testIf(process.platform !== 'darwin', 'another system than macOS');
 

@@ -5,8 +5,8 @@ import {
   type FileHandle,
   type FileSystem,
   nodeFileSystem,
-} from '../../../../src/runtime/io/index.js';
-import { fileSystemContract } from '../../../contract/file-system.js';
+} from '../../../../src/runtime/io/index.ts';
+import { fileSystemContract } from '../../../contract/file-system.ts';
 import {
   crashPointOperations,
   type FaultRule,
@@ -15,8 +15,8 @@ import {
   fileOperations,
   InjectedError,
   MemoryFileSystem,
-} from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+} from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const create = { access: 'read-write', create: true } as const;
 

@@ -1,10 +1,10 @@
 /** The memory twin: the contract of file systems, power cuts, room, damage. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
-import { fileSystemContract } from '../../../contract/file-system.js';
-import { failuresOf } from '../../../contract/register.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
+import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { fileSystemContract } from '../../../contract/file-system.ts';
+import { failuresOf } from '../../../contract/register.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
 
 const create = { access: 'read-write', create: true } as const;
 

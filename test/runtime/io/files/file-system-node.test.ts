@@ -3,10 +3,10 @@ import builtin, * as fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { alignedBytes, nodeFileSystem } from '../../../../src/runtime/io/index.js';
-import { fileSystemContract } from '../../../contract/file-system.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { testIf, testLinux } from '../../../runner/skip.js';
+import { alignedBytes, nodeFileSystem } from '../../../../src/runtime/io/index.ts';
+import { fileSystemContract } from '../../../contract/file-system.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { testIf, testLinux } from '../../../runner/skip.ts';
 
 /** Whether the file system of the temporary folder knows O_DIRECT, asked without Themis. */
 function directHere(): boolean {

@@ -2,15 +2,15 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
 import {
   type FileHandle,
   type FileSystem,
   nodeFileSystem,
-} from '../../../../src/runtime/io/index.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
-import * as fc from '../../../fixtures/properties.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+} from '../../../../src/runtime/io/index.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const names = ['a', 'b', 'd', 'd/x', 'd/y', 'd/e', 'd/e/z', 'b/q'] as const;
 const name = fc.constantFrom(...names);

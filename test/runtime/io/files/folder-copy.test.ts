@@ -3,9 +3,9 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../../src/runtime/base/index.js';
-import { copyFolder } from '../../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { MiB } from '../../../../src/runtime/base/index.ts';
+import { copyFolder } from '../../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 test('the holes of a file stay holes, wherever its data lies', async () => {
   const folder = temporaryFolder();

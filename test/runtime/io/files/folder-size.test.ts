@@ -5,11 +5,11 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { KiB } from '../../../../src/runtime/base/index.js';
-import { folderBytes, nodeHostMeter } from '../../../../src/runtime/io/index.js';
-import { eventually } from '../../../deploy/eventually.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../../src/index.ts';
+import { KiB } from '../../../../src/runtime/base/index.ts';
+import { folderBytes, nodeHostMeter } from '../../../../src/runtime/io/index.ts';
+import { eventually } from '../../../deploy/eventually.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 test('what lies behind links counts, and everything once', async () => {
   const folder = temporaryFolder();

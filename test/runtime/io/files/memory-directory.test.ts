@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
-import * as fc from '../../../fixtures/properties.js';
+import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 function put(files: FileSystem, path: string, byte: number): void {
   const handle = files.open(path, { access: 'read-write', create: true });

@@ -1,8 +1,8 @@
 /** Handles of the memory twin: alignment, room, lost syncs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MemoryFile } from '../../../doubles/memory-file.js';
-import { MemoryFileHandle, type SpaceAccount } from '../../../doubles/memory-file-handle.js';
+import { MemoryFile } from '../../../doubles/memory-file.ts';
+import { MemoryFileHandle, type SpaceAccount } from '../../../doubles/memory-file-handle.ts';
 
 const unlimited: SpaceAccount = {
   fit: (_file, length) => length,

@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { type CrashChoice, MemoryFileSystem } from '../../../doubles/index.js';
-import { MemoryFile } from '../../../doubles/memory-file.js';
-import * as fc from '../../../fixtures/properties.js';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { type CrashChoice, MemoryFileSystem } from '../../../doubles/index.ts';
+import { MemoryFile } from '../../../doubles/memory-file.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 const sectorBytes = 512;
 /** Coprime to every block size, so that all offsets in a sector come up. */

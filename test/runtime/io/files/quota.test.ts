@@ -1,8 +1,8 @@
 /** Free space below quotas, with calls that are played. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { withinQuotas } from '../../../../src/runtime/io/files/quota.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { withinQuotas } from '../../../../src/runtime/io/files/quota.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const space = { freeBytes: 500, totalBytes: 1000, copiesOnWrite: false, fileSystemId: '7' };
 

@@ -7,9 +7,9 @@ import {
   readWhole,
   writeVectorWhole,
   writeWhole,
-} from '../../../../src/runtime/io/files/transfer.js';
-import { type FileHandle, SystemError } from '../../../../src/runtime/io/index.js';
-import { hasCode } from '../../../fixtures/failures.js';
+} from '../../../../src/runtime/io/files/transfer.ts';
+import { type FileHandle, SystemError } from '../../../../src/runtime/io/index.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
 
 /** A file in memory that moves at most `most` bytes a call. */
 function shortFile(bytes: Uint8Array, most: number): FileHandle {

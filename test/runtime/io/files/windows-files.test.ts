@@ -1,10 +1,10 @@
 /** The adapter for Windows, over the simulated rules of Windows. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { windowsFiles } from '../../../../src/runtime/io/files/windows-files.js';
-import { type FileSystem, withFile, writeSmallFile } from '../../../../src/runtime/io/index.js';
-import { MemoryFileSystem, WindowsFileSystem } from '../../../doubles/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { windowsFiles } from '../../../../src/runtime/io/files/windows-files.ts';
+import { type FileSystem, withFile, writeSmallFile } from '../../../../src/runtime/io/index.ts';
+import { MemoryFileSystem, WindowsFileSystem } from '../../../doubles/index.ts';
 
 const bytes = Buffer.from('contents');
 const read = { access: 'read' } as const;

@@ -9,19 +9,19 @@ import { type AddressInfo, connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB, messageOf } from '../../../../src/runtime/base/index.js';
-import { archiveLocationOf, type BucketLocation } from '../../../../src/runtime/config/index.js';
-import { BucketObjects, nodeTimers, systemRandom } from '../../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { leaveCloud } from '../../../fixtures/without-cloud.js';
+import { MiB, messageOf } from '../../../../src/runtime/base/index.ts';
+import { archiveLocationOf, type BucketLocation } from '../../../../src/runtime/config/index.ts';
+import { BucketObjects, nodeTimers, systemRandom } from '../../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { leaveCloud } from '../../../fixtures/without-cloud.ts';
 import {
   authority,
   issueAuthority,
   issueFor,
   node,
-} from '../../../network/security/certificates.js';
-import { runCli } from '../../../tools/cli/spawn-cli.js';
+} from '../../../network/security/certificates.ts';
+import { runCli } from '../../../tools/cli/spawn-cli.ts';
 
 leaveCloud();
 

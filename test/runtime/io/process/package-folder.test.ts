@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { packageFolder, packageVersion } from '../../../../src/runtime/io/index.js';
-import { findPackageFolder } from '../../../../src/runtime/io/process/package-folder.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { packageFolder, packageVersion } from '../../../../src/runtime/io/index.ts';
+import { findPackageFolder } from '../../../../src/runtime/io/process/package-folder.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 test('the folder is that of package.json, and the version is its, from another folder, too', () => {
   const text = readFileSync(join(packageFolder, 'package.json'), 'utf8');

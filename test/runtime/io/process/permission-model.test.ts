@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../fixtures/shipped.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { repository } from '../../../runner/execute.js';
-import { testIf } from '../../../runner/skip.js';
+import { open } from '../../../fixtures/shipped.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { repository } from '../../../runner/execute.ts';
+import { testIf } from '../../../runner/skip.ts';
 
 const model = ['--permission', '--no-warnings'];
 const everything = ['--allow-fs-write=*', '--allow-worker', '--allow-addons'];

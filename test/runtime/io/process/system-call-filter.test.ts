@@ -4,9 +4,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { repository } from '../../../runner/execute.js';
-import { testIf } from '../../../runner/skip.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { repository } from '../../../runner/execute.ts';
+import { testIf } from '../../../runner/skip.ts';
 
 /** Runs its arguments under the filter. quotactl_fd is 443 on all architectures. */
 const launcher = `

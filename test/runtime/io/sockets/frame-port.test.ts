@@ -5,10 +5,10 @@ import { connect, Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { memoryFramePorts, socketFramePort } from '../../../../src/runtime/io/index.js';
-import { framePortContract } from '../../../contract/frame-port.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { memoryFramePorts, socketFramePort } from '../../../../src/runtime/io/index.ts';
+import { framePortContract } from '../../../contract/frame-port.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 async function sockets(): Promise<[Socket, Socket]> {
   const folder = temporaryFolder();

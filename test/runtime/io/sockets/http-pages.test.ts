@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { connect, type Server, type Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { type HttpPages, serveHttpPages } from '../../../../src/runtime/io/index.js';
+import { isThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { type HttpPages, serveHttpPages } from '../../../../src/runtime/io/index.ts';
 
 const page: HttpPages = {
   '/page': async (query) => ({ status: 200, body: `page ${query.get('x')}\n` }),

@@ -3,9 +3,9 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { nodeJsonCalls } from '../../../../src/runtime/io/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { nodeJsonCalls } from '../../../../src/runtime/io/index.ts';
 
 const answers: Readonly<Record<string, (response: ServerResponse, body: string) => void>> = {
   '/echo': (response, body) => response.end(body),

@@ -3,9 +3,9 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { claimFolder } from '../../../../src/runtime/io/sockets/name-lock.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { testLinux } from '../../../runner/skip.js';
+import { claimFolder } from '../../../../src/runtime/io/sockets/name-lock.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { testLinux } from '../../../runner/skip.ts';
 
 testLinux('a folder is claimed once, until it is released', async () => {
   const root = temporaryFolder();

@@ -5,8 +5,8 @@ import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { systemNames } from '../../../../src/runtime/io/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { systemNames } from '../../../../src/runtime/io/index.ts';
 
 const server = createSocket('udp4');
 /** SRV records by the first label of the question. */

@@ -1,9 +1,9 @@
 /** The memory network: the contract, and that what waits is bounded. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { MemoryNetwork } from '../../../../src/runtime/io/index.js';
-import { transportContract } from '../../../contract/transport.js';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { MemoryNetwork } from '../../../../src/runtime/io/index.ts';
+import { transportContract } from '../../../contract/transport.ts';
 
 /** A network whose turns are taken by the test. */
 function playedNetwork() {

@@ -1,8 +1,8 @@
 /** Periods of whole seconds meet on the wall clock, and none differs by more than a tenth. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { alignedTimers, seededRandom } from '../../../../src/runtime/io/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { alignedTimers, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const random = seededRandom(1).stream('timers');
 

@@ -3,9 +3,9 @@
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeClock } from '../../../../src/runtime/io/index.js';
-import { clockContract } from '../../../contract/clock.js';
-import { ManualClock } from '../../../doubles/index.js';
+import { nodeClock } from '../../../../src/runtime/io/index.ts';
+import { clockContract } from '../../../contract/clock.ts';
+import { ManualClock } from '../../../doubles/index.ts';
 
 clockContract(test, 'node', () => {
   const clock = nodeClock();
@@ -16,7 +16,7 @@ clockContract(test, 'node', () => {
 
 test('monotonic times of two threads share one start', async () => {
   const clock = nodeClock();
-  const module = new URL('../../../../src/runtime/io/index.js', import.meta.url).href;
+  const module = new URL('../../../../src/runtime/io/index.ts', import.meta.url).href;
   const source = `
     import { parentPort } from 'node:worker_threads';
     import { nodeClock } from '${module}';

@@ -1,8 +1,8 @@
 /** A process lives as long as somebody waits, and hardly longer. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { EventLoopRef, lookMs } from '../../../../src/runtime/io/time/event-loop-ref.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { EventLoopRef, lookMs } from '../../../../src/runtime/io/time/event-loop-ref.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 test('it holds once for many, looks now and then, and lets go when nobody waits', () => {
   const clock = new ManualClock();

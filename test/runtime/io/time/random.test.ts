@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom, systemRandom } from '../../../../src/runtime/io/index.js';
-import { splitMix64 } from '../../../../src/runtime/io/time/random-seeded.js';
-import { randomContract } from '../../../contract/random.js';
+import { seededRandom, systemRandom } from '../../../../src/runtime/io/index.ts';
+import { splitMix64 } from '../../../../src/runtime/io/time/random-seeded.ts';
+import { randomContract } from '../../../contract/random.ts';
 
 randomContract(test, 'system', () => systemRandom());
 

@@ -2,7 +2,7 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { atEndOfTick, keepProcessAlive, nodeTimers } from '../../../../src/runtime/io/index.js';
+import { atEndOfTick, keepProcessAlive, nodeTimers } from '../../../../src/runtime/io/index.ts';
 
 /** Fakes the way @sinonjs/fake-timers does: the clock keeps what it replaced. */
 function fakeAsSinon(): () => void {
@@ -53,7 +53,7 @@ test('the real functions are found behind fakes that were there first', async ()
   const restore = fakeAsSinon();
   try {
     const copy = new URL(
-      '../../../../src/runtime/io/time/real-timers.js?behind-fakes',
+      '../../../../src/runtime/io/time/real-timers.ts?behind-fakes',
       import.meta.url,
     );
     const { setTimeout: found } = (await import(copy.href)) as { setTimeout: unknown };
@@ -66,7 +66,7 @@ test('the real functions are found behind fakes that were there first', async ()
 
 test('timers work although node:test mocked them before the import', async () => {
   mock.timers.enable();
-  const copy = new URL('../../../../src/runtime/io/time/real-timers.js?mocked', import.meta.url);
+  const copy = new URL('../../../../src/runtime/io/time/real-timers.ts?mocked', import.meta.url);
   const timers: Pick<
     typeof globalThis,
     `${'set' | 'clear'}${'Timeout' | 'Interval'}` | 'setImmediate'

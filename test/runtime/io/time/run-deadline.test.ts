@@ -1,9 +1,9 @@
 /** Deadlines of which a standstill of the process takes little. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Timers } from '../../../../src/runtime/io/index.js';
-import { RunDeadline } from '../../../../src/runtime/io/time/run-deadline.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import type { Timers } from '../../../../src/runtime/io/index.ts';
+import { RunDeadline } from '../../../../src/runtime/io/time/run-deadline.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 function deadlineOf(delayMs: number, timers?: Timers) {
   const clock = new ManualClock();

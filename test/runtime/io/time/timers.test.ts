@@ -3,9 +3,9 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
-import { timersContract } from '../../../contract/timers.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { nodeClock, nodeTimers } from '../../../../src/runtime/io/index.ts';
+import { timersContract } from '../../../contract/timers.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 timersContract(test, 'node', () => {
   const passUntil = async (done: Promise<void>): Promise<void> => {
@@ -17,7 +17,7 @@ timersContract(test, 'node', () => {
 });
 
 test('waiting timers let the process end', () => {
-  const module = new URL('../../../../src/runtime/io/index.js', import.meta.url).href;
+  const module = new URL('../../../../src/runtime/io/index.ts', import.meta.url).href;
   const source = `
     import { nodeTimers } from '${module}';
     nodeTimers().after(60_000, () => console.log('fired'));

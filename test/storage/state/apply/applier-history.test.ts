@@ -1,14 +1,14 @@
 /** The history: what snapshots read is kept, all of it and nothing else. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../../../src/runtime/base/index.js';
-import { must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { Applier, readStateMeta } from '../../../../src/storage/state/index.js';
-import { historyRange, versionsRange } from '../../../../src/storage/state/records/state-key.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { StateUnderTest } from '../state-under-test.js';
+import type { KeyRange } from '../../../../src/runtime/base/index.ts';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
+import { Applier, readStateMeta } from '../../../../src/storage/state/index.ts';
+import { historyRange, versionsRange } from '../../../../src/storage/state/records/state-key.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { StateUnderTest } from '../state-under-test.ts';
 
 test('history is kept only for the versions that snapshots read', async () => {
   const state = new StateUnderTest(new MemoryStores(), '/state');

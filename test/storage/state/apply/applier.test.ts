@@ -2,23 +2,23 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../../../src/runtime/base/index.js';
-import { isThemisError } from '../../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
-import { earliestExpiries } from '../../../../src/storage/state/apply/expiry-list.js';
-import { levelStores } from '../../../../src/storage/state/index.js';
+import type { KeyRange } from '../../../../src/runtime/base/index.ts';
+import { isThemisError } from '../../../../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../../../../src/runtime/io/index.ts';
+import { earliestExpiries } from '../../../../src/storage/state/apply/expiry-list.ts';
+import { levelStores } from '../../../../src/storage/state/index.ts';
 import {
   historyRange,
   userKeysEnd,
   versionsRange,
-} from '../../../../src/storage/state/records/state-key.js';
-import { currentExpiry } from '../../../../src/storage/state/records/state-record.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { hasCode } from '../../../fixtures/failures.js';
-import * as fc from '../../../fixtures/properties.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import type { Change } from '../commands.js';
-import { StateUnderTest } from '../state-under-test.js';
+} from '../../../../src/storage/state/records/state-key.ts';
+import { currentExpiry } from '../../../../src/storage/state/records/state-record.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import type { Change } from '../commands.ts';
+import { StateUnderTest } from '../state-under-test.ts';
 
 const root = temporaryFolder();
 let folders = 0;

@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../../src/runtime/base/index.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import * as fc from '../../../fixtures/properties.js';
-import { blobPut } from '../commands.js';
-import { StateUnderTest } from '../state-under-test.js';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { blobPut } from '../commands.ts';
+import { StateUnderTest } from '../state-under-test.ts';
 
 type Step =
   | { readonly kind: 'blob' | 'small' | 'delete'; readonly key: number }

@@ -1,15 +1,15 @@
 /** Replay of the log into the state: bounded steps, and damaged batches. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { Applier } from '../../../../src/storage/state/apply/applier.js';
-import { LiveSnapshots, LogReplay } from '../../../../src/storage/state/index.js';
-import { stateFormat } from '../../../../src/storage/state/records/state-record.js';
-import { LogReader } from '../../../../src/storage/wal/index.js';
-import { type MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
-import { append, dir, folder, kernel, openLog } from '../../wal/log-fixture.js';
-import { commandOf } from '../commands.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { Applier } from '../../../../src/storage/state/apply/applier.ts';
+import { LiveSnapshots, LogReplay } from '../../../../src/storage/state/index.ts';
+import { stateFormat } from '../../../../src/storage/state/records/state-record.ts';
+import { LogReader } from '../../../../src/storage/wal/index.ts';
+import { type MemoryFileSystem, MemoryStores } from '../../../doubles/index.ts';
+import { append, dir, folder, kernel, openLog } from '../../wal/log-fixture.ts';
+import { commandOf } from '../commands.ts';
 
 const stream = 3;
 const segmentBytes = 1 << 20;

@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { compareBytes } from '../../../../src/runtime/base/index.js';
-import { OperationGroup } from '../../../../src/storage/state/apply/operation-group.js';
-import * as fc from '../../../fixtures/properties.js';
-import { commandOf, writeCommand } from '../commands.js';
+import { compareBytes } from '../../../../src/runtime/base/index.ts';
+import { OperationGroup } from '../../../../src/storage/state/apply/operation-group.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { commandOf, writeCommand } from '../commands.ts';
 
 /** Keys that share prefixes, end in zeros, and repeat: where a sort by four bytes must be fixed. */
 const keys = fc

@@ -2,11 +2,11 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hashBytes } from '../../../../src/storage/state/apply/pending-index.js';
-import { PendingIndex } from '../../../../src/storage/state/index.js';
-import { hasCode } from '../../../fixtures/failures.js';
-import * as fc from '../../../fixtures/properties.js';
-import { writeCommand } from '../commands.js';
+import { hashBytes } from '../../../../src/storage/state/apply/pending-index.ts';
+import { PendingIndex } from '../../../../src/storage/state/index.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { writeCommand } from '../commands.ts';
 
 const operationStep = 32;
 const key = (n: number): Uint8Array => Uint8Array.from(Buffer.from(`key${n}`));

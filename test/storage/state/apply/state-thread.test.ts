@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeFileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
+import { nodeFileSystem, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import { ReadCache } from '../../../../src/storage/state/cache/read-cache.ts';
 import {
   Applier,
   LiveSnapshots,
@@ -15,15 +15,15 @@ import {
   StateControl,
   StateLoop,
   VersionedReader,
-} from '../../../../src/storage/state/index.js';
-import { RingReader, RingWriter, recordHeaderBytes } from '../../../../src/storage/wal/index.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import type { StateWorkerData } from '../../../fixtures/state-worker.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { type Change, commandLength, writeCommandRecord } from '../commands.js';
-import { openState } from '../open-state.js';
-import { clusterId } from '../state-under-test.js';
+} from '../../../../src/storage/state/index.ts';
+import { RingReader, RingWriter, recordHeaderBytes } from '../../../../src/storage/wal/index.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import type { StateWorkerData } from '../../../fixtures/state-worker.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { type Change, commandLength, writeCommandRecord } from '../commands.ts';
+import { openState } from '../open-state.ts';
+import { clusterId } from '../state-under-test.ts';
 
 const root = temporaryFolder();
 const place = `${root}/state`;
@@ -176,7 +176,7 @@ test('in a thread: every read is right while the state catches up', async () => 
     clusterId,
     stream,
   };
-  const worker = new Worker(new URL('../../../fixtures/state-worker.js', import.meta.url), {
+  const worker = new Worker(new URL('../../../fixtures/state-worker.ts', import.meta.url), {
     workerData,
   });
   const ended = once(worker, 'message');

@@ -2,13 +2,13 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../../src/runtime/base/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { RecordCache } from '../../../../src/storage/state/cache/record-cache.js';
-import { BlobReference } from '../../../../src/storage/state/index.js';
-import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.js';
-import * as fc from '../../../fixtures/properties.js';
-import { writeCommand } from '../commands.js';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
+import { RecordCache } from '../../../../src/storage/state/cache/record-cache.ts';
+import { BlobReference } from '../../../../src/storage/state/index.ts';
+import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { writeCommand } from '../commands.ts';
 
 const keys = 24;
 const keyOf = (n: number): Uint8Array => Buffer.from(`key ${n}`.padEnd(8 + (n % 5), '.'));

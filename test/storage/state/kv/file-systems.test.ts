@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loadLevelCalls } from '../../../../src/runtime/kernel/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { loadLevelCalls } from '../../../../src/runtime/kernel/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const tmpfs = 'mount -t tmpfs tmpfs mounted';
 const overlayfs = 'mount -t overlay overlay -o lowerdir=lower,upperdir=upper,workdir=work mounted';
@@ -24,7 +24,7 @@ for (const { name, prepare, readsFiles } of ways) {
     if (loadLevelCalls(undefined) === null) return console.log(`skip: ${title}: needs the addon`);
     const cwd = temporaryFolder();
     const script = `mkdir lower upper work mounted && ${prepare} && echo prepared && exec "$@"`;
-    const command = [process.execPath, join(import.meta.dirname, 'loop-reader.test.js')];
+    const command = [process.execPath, join(import.meta.dirname, 'loop-reader.test.ts')];
     const env = {
       ...process.env,
       TMPDIR: join(cwd, 'mounted'),

@@ -10,24 +10,24 @@ import * as path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, isThemisError, KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { nodeFileSystem, packageFolder } from '../../../../src/runtime/io/index.js';
-import { loadLevelCalls, portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { type KeyValueStore, levelStores } from '../../../../src/storage/state/index.js';
-import { repairLevelDb } from '../../../../src/storage/tables/leveldb-audit.js';
-import { keyValueStoreContract, powerCutContract } from '../../../contract/key-value-store.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
-import { testAddon, testKernel } from '../../../fixtures/addon.js';
-import { tablesOf, wreckTable } from '../../../fixtures/table-damage.js';
-import { testIf } from '../../../runner/skip.js';
-import { addonFile } from '../../../runtime/kernel/addon-file.js';
+import { codeOf, isThemisError, KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { nodeFileSystem, packageFolder } from '../../../../src/runtime/io/index.ts';
+import { loadLevelCalls, portableKernel } from '../../../../src/runtime/kernel/index.ts';
+import { type KeyValueStore, levelStores } from '../../../../src/storage/state/index.ts';
+import { repairLevelDb } from '../../../../src/storage/tables/leveldb-audit.ts';
+import { keyValueStoreContract, powerCutContract } from '../../../contract/key-value-store.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
+import { testAddon, testKernel } from '../../../fixtures/addon.ts';
+import { tablesOf, wreckTable } from '../../../fixtures/table-damage.ts';
+import { testIf } from '../../../runner/skip.ts';
+import { addonFile } from '../../../runtime/kernel/addon-file.ts';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-leveldb-'));
 const addonStore = new URL(
-  '../../../../src/storage/state/kv/key-value-store-addon.js',
+  '../../../../src/storage/state/kv/key-value-store-addon.ts',
   import.meta.url,
 ).href;
-const kernels = new URL('../../../../src/runtime/kernel/index.js', import.meta.url).href;
+const kernels = new URL('../../../../src/runtime/kernel/index.ts', import.meta.url).href;
 let folders = 0;
 const nextPath = (): string => path.join(root, `store-${folders++}`);
 
@@ -207,7 +207,7 @@ testAddon('a thread that is ended while its calls run leaves the folder to other
   const stores = levelStores(nodeFileSystem());
   for (const isOpenHere of [false, true, false]) {
     const here = isOpenHere ? await stores.open(place) : null;
-    const worker = new Worker(new URL('../../../fixtures/level-worker.js', import.meta.url), {
+    const worker = new Worker(new URL('../../../fixtures/level-worker.ts', import.meta.url), {
       workerData: place,
     });
     await once(worker, 'message');

@@ -1,11 +1,11 @@
 /** The memory store: the contract, and what a crash may leave. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import type { KeyValueStore } from '../../../../src/storage/state/index.js';
-import { keyValueStoreContract, powerCutContract } from '../../../contract/key-value-store.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { codeOfFailure, hasCode } from '../../../fixtures/failures.js';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import type { KeyValueStore } from '../../../../src/storage/state/index.ts';
+import { keyValueStoreContract, powerCutContract } from '../../../contract/key-value-store.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { codeOfFailure, hasCode } from '../../../fixtures/failures.ts';
 
 keyValueStoreContract(test, 'memory', () => {
   let folders = 0;

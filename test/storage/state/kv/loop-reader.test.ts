@@ -7,27 +7,27 @@ import { readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../../src/index.js';
-import type { KeyRange } from '../../../../src/runtime/base/index.js';
-import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
+import { open, type Themis } from '../../../../src/index.ts';
+import type { KeyRange } from '../../../../src/runtime/base/index.ts';
+import { ReadCache } from '../../../../src/storage/state/cache/read-cache.ts';
 import type {
   KeyValueSnapshot,
   KeyValueStore,
-} from '../../../../src/storage/state/kv/key-value-store.js';
-import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
-import { spentNs } from '../../../../src/storage/state/kv/loop-reader.js';
-import { readEntries } from '../../../../src/storage/state/kv/packed-entries.js';
-import { answer, queryKinds } from '../../../../src/storage/state/kv/query-memory.js';
-import { LoopBudget } from '../../../../src/storage/state/read/loop-budget.js';
+} from '../../../../src/storage/state/kv/key-value-store.ts';
+import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.ts';
+import { spentNs } from '../../../../src/storage/state/kv/loop-reader.ts';
+import { readEntries } from '../../../../src/storage/state/kv/packed-entries.ts';
+import { answer, queryKinds } from '../../../../src/storage/state/kv/query-memory.ts';
+import { LoopBudget } from '../../../../src/storage/state/read/loop-budget.ts';
 import {
   RangeSlices,
   type StoredInterval,
-} from '../../../../src/storage/state/read/range-slices.js';
-import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.js';
-import { testAddon } from '../../../fixtures/addon.js';
-import * as fc from '../../../fixtures/properties.js';
-import { wreckTable } from '../../../fixtures/table-damage.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+} from '../../../../src/storage/state/read/range-slices.ts';
+import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.ts';
+import { testAddon } from '../../../fixtures/addon.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { wreckTable } from '../../../fixtures/table-damage.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const keyOf = (number: number): Buffer => Buffer.from(`k${String(number).padStart(5, '0')}`);
 const whole = [Buffer.from(''), Buffer.from('z')] as const;

@@ -1,14 +1,14 @@
 /** Writes to the state wait for free space, unless they are small; none once the store closes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { gatedStores, type KeyValueStore } from '../../../../src/storage/state/index.js';
+import { codeOf, KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { gatedStores, type KeyValueStore } from '../../../../src/storage/state/index.ts';
 import {
   ManualClock,
   MemoryFileSystem,
   MemoryStores,
   memoryTimers,
-} from '../../../doubles/index.js';
+} from '../../../doubles/index.ts';
 
 const key = Uint8Array.of(1);
 const large = Buffer.alloc(100 * KiB, 1);

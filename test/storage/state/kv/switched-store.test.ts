@@ -1,10 +1,10 @@
 /** A store that is exchanged while it is read. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bufferOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { type KeyValueStore, SwitchedStore } from '../../../../src/storage/state/index.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
+import { bufferOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { type KeyValueStore, SwitchedStore } from '../../../../src/storage/state/index.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
 
 const key = Buffer.from('key');
 

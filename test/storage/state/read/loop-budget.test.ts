@@ -2,8 +2,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LoopBudget } from '../../../../src/storage/state/read/loop-budget.js';
-import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.js';
+import { LoopBudget } from '../../../../src/storage/state/read/loop-budget.ts';
+import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.ts';
 
 for (const cost of [40, 600, 1_500]) {
   test(`64 readers of ranges at ${cost} units take turns, and overdraw no budget`, async () => {

@@ -1,12 +1,12 @@
 /** A cursor shows exactly its version, however far the state is behind it or gets ahead of it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { type StoreCursor, skipOf } from '../../../../src/storage/state/index.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { StateUnderTest } from '../state-under-test.js';
+import type { KeyRange } from '../../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { type StoreCursor, skipOf } from '../../../../src/storage/state/index.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { StateUnderTest } from '../state-under-test.ts';
 
 const hex = (bytes: unknown) => Buffer.from(bytes as Uint8Array).toString('hex');
 

@@ -1,11 +1,11 @@
 /** Gets of one turn share a call of the store, and each gets its own answer. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import type { KeyValueStore } from '../../../../src/storage/state/index.js';
-import { ReadBatch } from '../../../../src/storage/state/read/read-batch.js';
-import { ManualClock, MemoryStores } from '../../../doubles/index.js';
+import { isThemisError, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import type { KeyValueStore } from '../../../../src/storage/state/index.ts';
+import { ReadBatch } from '../../../../src/storage/state/read/read-batch.ts';
+import { ManualClock, MemoryStores } from '../../../doubles/index.ts';
 
 const key = Uint8Array.of(1);
 const keyOf = (i: number): Uint8Array => Uint8Array.of(i & 0xff, i >>> 8);

@@ -2,16 +2,16 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../../src/runtime/base/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
+import { isThemisError } from '../../../../src/runtime/base/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
 import {
   PackedEntries,
   packedHeaderBytes,
-} from '../../../../src/storage/state/kv/packed-entries.js';
-import { RecordPage } from '../../../../src/storage/state/read/record-page.js';
-import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
-import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.js';
-import * as fc from '../../../fixtures/properties.js';
+} from '../../../../src/storage/state/kv/packed-entries.ts';
+import { RecordPage } from '../../../../src/storage/state/read/record-page.ts';
+import { toStoredKey } from '../../../../src/storage/state/records/state-key.ts';
+import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 const { kernel } = loadKernel({});
 

@@ -2,12 +2,12 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../../../src/runtime/base/index.js';
-import { compareBytes } from '../../../../src/runtime/base/index.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import * as fc from '../../../fixtures/properties.js';
-import { StateUnderTest } from '../state-under-test.js';
+import type { KeyRange } from '../../../../src/runtime/base/index.ts';
+import { compareBytes } from '../../../../src/runtime/base/index.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { StateUnderTest } from '../state-under-test.ts';
 
 const keyTable = ['', '00', '0000', '61', '6100', '61ff', 'fe', 'fe61', 'ff', 'ff68'];
 const keys = keyTable.map((name) => Uint8Array.from(Buffer.from(name, 'hex')));

@@ -1,11 +1,11 @@
 /** Reads at versions: damage is never served, and a version stays while it is read. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { historyKey, versionsKey } from '../../../../src/storage/state/records/state-key.js';
-import { MemoryStores } from '../../../doubles/index.js';
-import { StateUnderTest } from '../state-under-test.js';
+import { isThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { historyKey, versionsKey } from '../../../../src/storage/state/records/state-key.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
+import { StateUnderTest } from '../state-under-test.ts';
 
 const path = '/state';
 const key = Uint8Array.of(1);

@@ -10,15 +10,15 @@ import {
   operationKeyBytes,
   operationKind,
   operationKinds,
-} from '../../../../src/storage/state/index.js';
+} from '../../../../src/storage/state/index.ts';
 import {
   checkCommand,
   operationExpiry,
   operationValue,
   operationValueBytes,
-} from '../../../../src/storage/state/records/command.js';
-import * as fc from '../../../fixtures/properties.js';
-import { blobPut, type Change, commandOf, writeCommand } from '../commands.js';
+} from '../../../../src/storage/state/records/command.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { blobPut, type Change, commandOf, writeCommand } from '../commands.ts';
 
 const plain = { noNullPrototype: true } as const;
 const bytes = fc.uint8Array({ maxLength: 80 });

@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LiveSnapshots } from '../../../../src/storage/state/index.js';
-import { someVersionIn } from '../../../../src/storage/state/records/live-snapshots.js';
-import { hasCode } from '../../../fixtures/failures.js';
-import * as fc from '../../../fixtures/properties.js';
+import { LiveSnapshots } from '../../../../src/storage/state/index.ts';
+import { someVersionIn } from '../../../../src/storage/state/records/live-snapshots.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 test('another view of the memory sees the held versions, sorted and once each', async () => {
   await fc.assert(

@@ -2,12 +2,12 @@
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, Themis } from '../../../../src/api/database/index.js';
-import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
-import { isThemisError, must } from '../../../../src/runtime/base/index.js';
-import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
-import type { PublicStore } from '../../../../src/store/contract/public-store.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open, Themis } from '../../../../src/api/database/index.ts';
+import { openAnyStore } from '../../../../src/api/database/open-any-store.ts';
+import { isThemisError, must } from '../../../../src/runtime/base/index.ts';
+import type { ThemisOptions } from '../../../../src/runtime/config/index.ts';
+import type { PublicStore } from '../../../../src/store/contract/public-store.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const root = temporaryFolder();
 const reserved = Buffer.concat([Buffer.alloc(16, 0xff), Buffer.from('record')]);

@@ -2,7 +2,7 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { compareBytes } from '../../../../src/runtime/base/index.js';
+import { compareBytes } from '../../../../src/runtime/base/index.ts';
 import {
   historyBound,
   historyKey,
@@ -14,8 +14,8 @@ import {
   userKeysEnd,
   versionsKey,
   versionsRange,
-} from '../../../../src/storage/state/records/state-key.js';
-import * as fc from '../../../fixtures/properties.js';
+} from '../../../../src/storage/state/records/state-key.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 /** Short keys out of the bytes that escaping cares about, so that prefixes and ties are common. */
 const keys = fc

@@ -2,8 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../../../src/runtime/base/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
+import { isThemisError } from '../../../../src/runtime/base/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
 import {
   checkCurrent,
   currentExpiry,
@@ -23,9 +23,9 @@ import {
   recordVersion,
   stateFormat,
   valueKinds,
-} from '../../../../src/storage/state/records/state-record.js';
-import { BlobReference } from '../../../../src/storage/state/records/stored-value.js';
-import * as fc from '../../../fixtures/properties.js';
+} from '../../../../src/storage/state/records/state-record.ts';
+import { BlobReference } from '../../../../src/storage/state/records/stored-value.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 const version = 2 ** 52 + 7;
 const span = { version, until: version + 1, isBlob: false };

@@ -1,20 +1,20 @@
 /** Stores whose archive advances by steps of a test, and the states that an archive gives back. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
-import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
-import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
+import { openAnyStore } from '../../../../src/api/database/open-any-store.ts';
+import { codeOf, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
 import {
   keepProcessAlive,
   nodeClock,
   nodeTimers,
   type ObjectStore,
   systemRandom,
-} from '../../../../src/runtime/io/index.js';
-import { BlobReference, pagesOf, userRange } from '../../../../src/storage/state/index.js';
-import type { RestoreChoice } from '../../../../src/store/backup/archive/archive-reader.js';
-import type { ArchiveOptions } from '../../../../src/store/backup/archive/archiver.js';
+} from '../../../../src/runtime/io/index.ts';
+import { BlobReference, pagesOf, userRange } from '../../../../src/storage/state/index.ts';
+import type { RestoreChoice } from '../../../../src/store/backup/archive/archive-reader.ts';
+import type { ArchiveOptions } from '../../../../src/store/backup/archive/archiver.ts';
 import {
   Archiver,
   hasData,
@@ -22,9 +22,9 @@ import {
   type RestorePoint,
   readBranches,
   restorePointAt,
-} from '../../../../src/store/backup/index.js';
-import type { PublicStore } from '../../../../src/store/contract/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+} from '../../../../src/store/backup/index.ts';
+import type { PublicStore } from '../../../../src/store/contract/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 export const small = { segmentBytes: 1 * MiB, computeThreads: 1, redundancy: { copies: 2 } };
 export const bytes = (text: string): Buffer => Buffer.from(text);

@@ -1,13 +1,13 @@
 /** Writers against an archive of limited speed, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Deferred, GiB, KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { Backpressure } from '../../../../src/store/backup/archive/backpressure.js';
-import { CutQueue } from '../../../../src/store/backup/archive/cut-queue.js';
-import { OwnProgress } from '../../../../src/store/backup/archive/writer-progress.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { codeFrom } from './archived.js';
+import { Deferred, GiB, KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { Backpressure } from '../../../../src/store/backup/archive/backpressure.ts';
+import { CutQueue } from '../../../../src/store/backup/archive/cut-queue.ts';
+import { OwnProgress } from '../../../../src/store/backup/archive/writer-progress.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { codeFrom } from './archived.ts';
 
 const stepMs = 50;
 

@@ -3,17 +3,17 @@ import * as fs from 'node:fs';
 import { brotliDecompressSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/api/database/index.js';
-import { KiB, must } from '../../../../src/runtime/base/index.js';
-import { commandOf } from '../../../../src/store/backup/archive/runs.js';
-import { appendSegment, readHead } from '../../../../src/store/backup/archive/segments.js';
+import { open } from '../../../../src/api/database/index.ts';
+import { KiB, must } from '../../../../src/runtime/base/index.ts';
+import { commandOf } from '../../../../src/store/backup/archive/runs.ts';
+import { appendSegment, readHead } from '../../../../src/store/backup/archive/segments.ts';
 import {
   openArchive,
   parseTime,
   rehearse,
   restorePointAt,
-} from '../../../../src/store/backup/index.js';
-import { bytes, codeFrom, handOver, inFolder, Stepped, small, stateAt } from './archived.js';
+} from '../../../../src/store/backup/index.ts';
+import { bytes, codeFrom, handOver, inFolder, Stepped, small, stateAt } from './archived.ts';
 
 const verify = async (location: string, keyFile?: string) => {
   return rehearse(await openArchive(location, { keyFile }), () => undefined);

@@ -3,11 +3,11 @@
 import { cpSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { restoreFrom } from '../../../../src/api/database/index.js';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { openArchive, readBranches, restorePointAt } from '../../../../src/store/backup/index.js';
-import { bytes, inFolder, Stepped, small, stateAt, statesOf } from './archived.js';
+import { restoreFrom } from '../../../../src/api/database/index.ts';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { openArchive, readBranches, restorePointAt } from '../../../../src/store/backup/index.ts';
+import { bytes, inFolder, Stepped, small, stateAt, statesOf } from './archived.ts';
 
 /** Each write adds a key, so a state has all writes of another exactly if it has its keys. */
 type Keys = readonly string[];

@@ -3,10 +3,10 @@
 import { cpSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restoreFrom } from '../../../../src/api/database/index.js';
-import { KiB, messageOf } from '../../../../src/runtime/base/index.js';
-import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
-import { arenaText } from '../../../../src/store/core/index.js';
+import { open, restoreFrom } from '../../../../src/api/database/index.ts';
+import { KiB, messageOf } from '../../../../src/runtime/base/index.ts';
+import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.ts';
+import { arenaText } from '../../../../src/store/core/index.ts';
 import {
   bytes,
   codeFrom,
@@ -16,8 +16,8 @@ import {
   small,
   stateAt,
   statesOf,
-} from './archived.js';
-import { type Fault, impostors, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
+} from './archived.ts';
+import { type Fault, impostors, isReal, keys, startBucket, type TestBucket } from './s3-servers.ts';
 
 type At = (name: string) => string;
 

@@ -13,16 +13,16 @@ import {
 } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { restoreFrom } from '../../../../src/api/database/restore.js';
-import { open, restore, type ThemisOptions } from '../../../../src/index.js';
-import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
-import { KiB } from '../../../../src/runtime/base/index.js';
-import { archiveLocationOf, limits } from '../../../../src/runtime/config/index.js';
-import { nodeRuntime } from '../../../../src/runtime/io/index.js';
-import { ArchiveObjects, accessTo } from '../../../../src/store/backup/archive/archive-objects.js';
-import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
-import { testIf } from '../../../runner/skip.js';
-import { program, runCli } from '../../../tools/cli/spawn-cli.js';
+import { restoreFrom } from '../../../../src/api/database/restore.ts';
+import { open, restore, type ThemisOptions } from '../../../../src/index.ts';
+import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.ts';
+import { KiB } from '../../../../src/runtime/base/index.ts';
+import { archiveLocationOf, limits } from '../../../../src/runtime/config/index.ts';
+import { nodeRuntime } from '../../../../src/runtime/io/index.ts';
+import { ArchiveObjects, accessTo } from '../../../../src/store/backup/archive/archive-objects.ts';
+import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.ts';
+import { testIf } from '../../../runner/skip.ts';
+import { program, runCli } from '../../../tools/cli/spawn-cli.ts';
 import {
   bytes,
   codeFrom,
@@ -32,7 +32,7 @@ import {
   small,
   stateAt,
   statesOf,
-} from './archived.js';
+} from './archived.ts';
 
 const large = 'x'.repeat(99 * KiB);
 const nobody = 65_534;

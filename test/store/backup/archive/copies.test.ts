@@ -3,19 +3,19 @@
 import { cpSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
-import { backupPorts, openAnyStore } from '../../../../src/api/database/open-any-store.js';
-import { KiB, MiB, messageOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../../src/runtime/config/index.js';
-import { probeKeysStart } from '../../../../src/storage/state/index.js';
+import { open, restore, restoreFrom } from '../../../../src/api/database/index.ts';
+import { backupPorts, openAnyStore } from '../../../../src/api/database/open-any-store.ts';
+import { KiB, MiB, messageOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { validateOptions } from '../../../../src/runtime/config/index.ts';
+import { probeKeysStart } from '../../../../src/storage/state/index.ts';
 import {
   backUp,
   openArchive,
   restorePointAt,
   sourceOfStore,
-} from '../../../../src/store/backup/index.js';
-import { skipLostVersions } from '../../../../src/store/contract/index.js';
-import { runCli } from '../../../tools/cli/spawn-cli.js';
+} from '../../../../src/store/backup/index.ts';
+import { skipLostVersions } from '../../../../src/store/contract/index.ts';
+import { runCli } from '../../../tools/cli/spawn-cli.ts';
 import {
   bytes,
   codeFrom,
@@ -25,7 +25,7 @@ import {
   small,
   stateAt,
   statesOf,
-} from './archived.js';
+} from './archived.ts';
 
 const stateOf = ({ archiver }: Stepped) => archiver.status().state;
 

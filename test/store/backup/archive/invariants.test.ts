@@ -4,22 +4,22 @@ import * as fs from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restoreFrom } from '../../../../src/api/database/index.js';
-import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
-import { Deferred, KiB, messageOf, must } from '../../../../src/runtime/base/index.js';
-import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
-import { keepProcessAlive, systemRandom } from '../../../../src/runtime/io/index.js';
+import { open, restoreFrom } from '../../../../src/api/database/index.ts';
+import { openAnyStore } from '../../../../src/api/database/open-any-store.ts';
+import { Deferred, KiB, messageOf, must } from '../../../../src/runtime/base/index.ts';
+import { type ThemisOptions, validateOptions } from '../../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
+import { keepProcessAlive, systemRandom } from '../../../../src/runtime/io/index.ts';
 import {
   Archiver,
   openArchive,
   rehearse,
   restorePointAt,
   timeText,
-} from '../../../../src/store/backup/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { Machine } from '../../../tools/cli/in-process.js';
-import { runCli } from '../../../tools/cli/spawn-cli.js';
+} from '../../../../src/store/backup/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { Machine } from '../../../tools/cli/in-process.ts';
+import { runCli } from '../../../tools/cli/spawn-cli.ts';
 import {
   bytes,
   codeFrom,
@@ -29,8 +29,8 @@ import {
   small,
   stateAt,
   statesOf,
-} from './archived.js';
-import { keys, startBucket, type TestBucket } from './s3-servers.js';
+} from './archived.ts';
+import { keys, startBucket, type TestBucket } from './s3-servers.ts';
 
 const dayMs = 86_400_000;
 const verify = async (location: string) => rehearse(await openArchive(location), () => undefined);

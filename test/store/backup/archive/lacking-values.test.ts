@@ -2,15 +2,15 @@
 import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restoreFrom } from '../../../../src/api/database/index.js';
-import { KiB, messageOf, ThemisError } from '../../../../src/runtime/base/index.js';
+import { open, restoreFrom } from '../../../../src/api/database/index.ts';
+import { KiB, messageOf, ThemisError } from '../../../../src/runtime/base/index.ts';
 import {
   lackingKeys,
   openArchive,
   rehearse,
   restorePointAt,
-} from '../../../../src/store/backup/index.js';
-import { bytes, codeFrom, inFolder, Stepped, small, stateAt, statesOf } from './archived.js';
+} from '../../../../src/store/backup/index.ts';
+import { bytes, codeFrom, inFolder, Stepped, small, stateAt, statesOf } from './archived.ts';
 
 const large = (fill: number): Buffer => Buffer.alloc(99 * KiB, fill);
 

@@ -2,21 +2,21 @@
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restoreFrom } from '../../../../src/api/database/index.js';
-import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
-import { open as openWithCollections } from '../../../../src/index.js';
-import { KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
+import { open, restoreFrom } from '../../../../src/api/database/index.ts';
+import { openAnyStore } from '../../../../src/api/database/open-any-store.ts';
+import { open as openWithCollections } from '../../../../src/index.ts';
+import { KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { validateOptions } from '../../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
 import {
   openArchive,
   readContents,
   rehearse,
   restorePointAt,
-} from '../../../../src/store/backup/index.js';
-import { arenaText } from '../../../../src/store/core/index.js';
-import { runCli } from '../../../tools/cli/spawn-cli.js';
-import { bytes, codeFrom, inFolder, Stepped, shown, small, stateAt } from './archived.js';
+} from '../../../../src/store/backup/index.ts';
+import { arenaText } from '../../../../src/store/core/index.ts';
+import { runCli } from '../../../tools/cli/spawn-cli.ts';
+import { bytes, codeFrom, inFolder, Stepped, shown, small, stateAt } from './archived.ts';
 
 const verify = async (location: string) => rehearse(await openArchive(location), () => undefined);
 const spansOf = async (location: string) => (await readContents(await openArchive(location))).spans;

@@ -3,13 +3,13 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, restoreFrom } from '../../../../src/api/database/index.js';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { limits, type ThemisOptions } from '../../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { openArchive, restorePointAt } from '../../../../src/store/backup/index.js';
-import { runCli } from '../../../tools/cli/spawn-cli.js';
-import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
+import { open, restoreFrom } from '../../../../src/api/database/index.ts';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { limits, type ThemisOptions } from '../../../../src/runtime/config/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { openArchive, restorePointAt } from '../../../../src/store/backup/index.ts';
+import { runCli } from '../../../tools/cli/spawn-cli.ts';
+import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.ts';
 
 /** Writes a key, and returns the store's verdict, or the code of a refusal. */
 async function outcomeOf(folder: string, options: ThemisOptions): Promise<string | undefined> {

@@ -4,18 +4,18 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readinessOf } from '../../../../src/cluster/member/index.js';
-import { connect, type Themis } from '../../../../src/index.js';
-import type { Attempt } from '../../../../src/protocols/transaction/index.js';
-import { must } from '../../../../src/runtime/base/index.js';
+import { readinessOf } from '../../../../src/cluster/member/index.ts';
+import { connect, type Themis } from '../../../../src/index.ts';
+import type { Attempt } from '../../../../src/protocols/transaction/index.ts';
+import { must } from '../../../../src/runtime/base/index.ts';
 import {
   keepProcessAlive,
   nodeClock,
   nodeTimers,
   systemRandom,
   type Timers,
-} from '../../../../src/runtime/io/index.js';
-import { readSegment } from '../../../../src/store/backup/archive/segments.js';
+} from '../../../../src/runtime/io/index.ts';
+import { readSegment } from '../../../../src/store/backup/archive/segments.ts';
 import {
   Archiver,
   fillStore,
@@ -25,15 +25,15 @@ import {
   readContents,
   rehearse,
   restorePointAt,
-} from '../../../../src/store/backup/index.js';
-import type { PublicStore } from '../../../../src/store/contract/index.js';
-import { clientOf } from '../../../api/server/client-of.js';
-import { freeAddresses } from '../../../api/server/free-ports.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { until } from '../../../promises/trial.js';
-import { startCli } from '../../../tools/cli/spawn-cli.js';
-import { NodeWorld } from '../../../worlds/nodes.js';
-import { bytes, Stepped, stateAt } from './archived.js';
+} from '../../../../src/store/backup/index.ts';
+import type { PublicStore } from '../../../../src/store/contract/index.ts';
+import { clientOf } from '../../../api/server/client-of.ts';
+import { freeAddresses } from '../../../api/server/free-ports.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { until } from '../../../promises/trial.ts';
+import { startCli } from '../../../tools/cli/spawn-cli.ts';
+import { NodeWorld } from '../../../worlds/nodes.ts';
+import { bytes, Stepped, stateAt } from './archived.ts';
 
 const accounts = 24;
 const tickMs = 60;

@@ -1,11 +1,11 @@
 /** The events, counts and problems of an archive agree with what it can restore. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { restoreKey } from '../../../../src/store/contract/index.js';
-import type { PlainStore } from '../../../../src/store/core/plain/plain-store.js';
-import { bytes, codeFrom, inFolder, Stepped, stateAt } from './archived.js';
+import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { restoreKey } from '../../../../src/store/contract/index.ts';
+import type { PlainStore } from '../../../../src/store/core/plain/plain-store.ts';
+import { bytes, codeFrom, inFolder, Stepped, stateAt } from './archived.ts';
 
 const longMs = 4 * limits.archiveGapMs;
 

@@ -2,21 +2,21 @@
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { restoreFrom } from '../../../../src/api/database/index.js';
-import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { expireBefore, listBases } from '../../../../src/store/backup/archive/bases.js';
-import { identityOfManifest } from '../../../../src/store/backup/archive/large-values.js';
-import { segmentName } from '../../../../src/store/backup/archive/segments.js';
-import { scrubOrder } from '../../../../src/store/backup/archive/value-scrub.js';
+import { restoreFrom } from '../../../../src/api/database/index.ts';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { expireBefore, listBases } from '../../../../src/store/backup/archive/bases.ts';
+import { identityOfManifest } from '../../../../src/store/backup/archive/large-values.ts';
+import { segmentName } from '../../../../src/store/backup/archive/segments.ts';
+import { scrubOrder } from '../../../../src/store/backup/archive/value-scrub.ts';
 import {
   openArchive,
   readContents,
   rehearse,
   restorePointAt,
   wholeTimes,
-} from '../../../../src/store/backup/index.js';
-import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
+} from '../../../../src/store/backup/index.ts';
+import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.ts';
 
 const newest = { atMs: null, range: null };
 const hourMs = 3_600_000;

@@ -9,9 +9,9 @@ import { createServer, type IncomingMessage, request, type Server } from 'node:h
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { AwsClient } from 'aws4fetch';
-import { nodeTimers, pause } from '../../../../src/runtime/io/index.js';
-import { freeAddresses } from '../../../api/server/free-ports.js';
-import { leaveCloud } from '../../../fixtures/without-cloud.js';
+import { nodeTimers, pause } from '../../../../src/runtime/io/index.ts';
+import { freeAddresses } from '../../../api/server/free-ports.ts';
+import { leaveCloud } from '../../../fixtures/without-cloud.ts';
 
 leaveCloud();
 

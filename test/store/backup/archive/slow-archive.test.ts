@@ -2,15 +2,15 @@
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { storeOf } from '../../../../src/api/database/index.js';
-import { open, type Themis } from '../../../../src/index.js';
-import { Deferred, KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { objectFolder } from '../../../../src/runtime/io/index.js';
-import { WriteThrottle } from '../../../../src/store/writes/index.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { until } from '../../../promises/trial.js';
-import { bytes, inFolder, optionsFor, Stepped, shown, stateAt } from './archived.js';
+import { storeOf } from '../../../../src/api/database/index.ts';
+import { open, type Themis } from '../../../../src/index.ts';
+import { Deferred, KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { objectFolder } from '../../../../src/runtime/io/index.ts';
+import { WriteThrottle } from '../../../../src/store/writes/index.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { until } from '../../../promises/trial.ts';
+import { bytes, inFolder, optionsFor, Stepped, shown, stateAt } from './archived.ts';
 
 const long = 'v'.repeat(32 * KiB);
 const large = 'v'.repeat(MiB + 1);

@@ -1,12 +1,12 @@
 /** A stalled process leaves no gap, and no time is restored with a write that was called later. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { storeOf } from '../../../../src/api/database/index.js';
-import { open, type Themis } from '../../../../src/index.js';
-import { MiB } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { stallStartMs } from '../../../../src/store/backup/archive/timeline.js';
-import { bytes, inFolder, optionsFor, Stepped, stateAt } from './archived.js';
+import { storeOf } from '../../../../src/api/database/index.ts';
+import { open, type Themis } from '../../../../src/index.ts';
+import { MiB } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { stallStartMs } from '../../../../src/store/backup/archive/timeline.ts';
+import { bytes, inFolder, optionsFor, Stepped, stateAt } from './archived.ts';
 
 const stallMs = 4 * limits.archiveGapMs;
 const keys = [...'abcdefgh'];

@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { connect, open, type Themis } from '../../../../src/index.js';
-import { must } from '../../../../src/runtime/base/index.js';
-import { openArchive, readContents, rehearse } from '../../../../src/store/backup/index.js';
-import { freeAddresses } from '../../../api/server/free-ports.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { leaveCloud } from '../../../fixtures/without-cloud.js';
-import { startCli } from '../../../tools/cli/spawn-cli.js';
-import { keys, startWeed } from './s3-servers.js';
+import { connect, open, type Themis } from '../../../../src/index.ts';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { openArchive, readContents, rehearse } from '../../../../src/store/backup/index.ts';
+import { freeAddresses } from '../../../api/server/free-ports.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { leaveCloud } from '../../../fixtures/without-cloud.ts';
+import { startCli } from '../../../tools/cli/spawn-cli.ts';
+import { keys, startWeed } from './s3-servers.ts';
 
 const { values: flags } = parseArgs({
   options: {

@@ -3,19 +3,19 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } fr
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/api/database/index.js';
-import { startNode } from '../../../../src/api/server/index.js';
-import { codeOf, messageOf } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
+import { open } from '../../../../src/api/database/index.ts';
+import { startNode } from '../../../../src/api/server/index.ts';
+import { codeOf, messageOf } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
 import {
   keepProcessAlive,
   nodeClock,
   nodeTimers,
   systemRandom,
-} from '../../../../src/runtime/io/index.js';
-import { Archiver } from '../../../../src/store/backup/index.js';
-import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
+} from '../../../../src/runtime/io/index.ts';
+import { Archiver } from '../../../../src/store/backup/index.ts';
+import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.ts';
 
 function remove(folder: string, from: number, to?: number): void {
   for (const name of readdirSync(folder).sort().slice(from, to)) rmSync(`${folder}/${name}`);

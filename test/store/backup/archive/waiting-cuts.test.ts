@@ -1,14 +1,14 @@
 /** A writer that stops in order during an outage leaves its restore points to the next writer. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { objectFolder } from '../../../../src/runtime/io/index.js';
-import { versionFloorKey } from '../../../../src/storage/state/index.js';
-import type { CutVersions } from '../../../../src/store/backup/archive/store-cuts.js';
-import { WaitingCuts } from '../../../../src/store/backup/archive/waiting-cuts.js';
-import { ManualClock } from '../../../doubles/index.js';
-import { bytes, inFolder, Stepped, stateAt } from './archived.js';
+import { MiB, must, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { objectFolder } from '../../../../src/runtime/io/index.ts';
+import { versionFloorKey } from '../../../../src/storage/state/index.ts';
+import type { CutVersions } from '../../../../src/store/backup/archive/store-cuts.ts';
+import { WaitingCuts } from '../../../../src/store/backup/archive/waiting-cuts.ts';
+import { ManualClock } from '../../../doubles/index.ts';
+import { bytes, inFolder, Stepped, stateAt } from './archived.ts';
 
 for (const form of [{}, { replicas: 1, shards: 2, segmentBytes: MiB }] as const) {
   test(`two restarts within one outage leave no gap: ${JSON.stringify(form)}`, () =>

@@ -1,21 +1,21 @@
 /** Reads while the state lacks what the log has: pending first, then the log, then the state. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
-import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
+import { ReadCache } from '../../../../src/storage/state/cache/read-cache.ts';
 import {
   BacklogBuilder,
   type KeyValueStore,
   LiveSnapshots,
   PendingIndex,
   toUserKey,
-} from '../../../../src/storage/state/index.js';
-import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.js';
-import { recoverLog } from '../../../../src/storage/wal/index.js';
-import { BacklogReader, findInLog } from '../../../../src/store/core/apply/backlog-reader.js';
-import type { MemoryFileSystem } from '../../../doubles/index.js';
-import { hasCode } from '../../../fixtures/failures.js';
-import { type Change, commandOf, writeCommandRecord } from '../../../storage/state/commands.js';
+} from '../../../../src/storage/state/index.ts';
+import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.ts';
+import { recoverLog } from '../../../../src/storage/wal/index.ts';
+import { BacklogReader, findInLog } from '../../../../src/store/core/apply/backlog-reader.ts';
+import type { MemoryFileSystem } from '../../../doubles/index.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
+import { type Change, commandOf, writeCommandRecord } from '../../../storage/state/commands.ts';
 import {
   append,
   dir,
@@ -24,7 +24,7 @@ import {
   openLog,
   optionsOf,
   segmentBytes,
-} from '../../../storage/wal/log-fixture.js';
+} from '../../../storage/wal/log-fixture.ts';
 
 const stream = 0;
 const latest = 100;

@@ -1,10 +1,10 @@
 /** Reads of the backlog by key: what one call asks for is answered, in few tasks, in order. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import type { KeyOperation } from '../../../../src/storage/state/index.js';
-import { LogSearch } from '../../../../src/store/core/apply/log-search.js';
+import { codeOf, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import type { KeyOperation } from '../../../../src/storage/state/index.ts';
+import { LogSearch } from '../../../../src/store/core/apply/log-search.ts';
 
 interface Task {
   readonly keys: readonly Uint8Array[];

@@ -1,15 +1,15 @@
 /** The state as the engine sees it: what is applied, who waits for it, and how it ends. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, isThemisError, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { DiskMeter } from '../../../../src/runtime/io/index.js';
-import { StateControl } from '../../../../src/storage/state/index.js';
-import { unitBytes } from '../../../../src/storage/wal/index.js';
-import { StateClient, type StateDriver } from '../../../../src/store/core/apply/state-client.js';
-import { stateListenerOf } from '../../../../src/store/core/shard/store.js';
-import { turns } from '../../../api/database/thread-played.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { codeOf, isThemisError, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { DiskMeter } from '../../../../src/runtime/io/index.ts';
+import { StateControl } from '../../../../src/storage/state/index.ts';
+import { unitBytes } from '../../../../src/storage/wal/index.ts';
+import { StateClient, type StateDriver } from '../../../../src/store/core/apply/state-client.ts';
+import { stateListenerOf } from '../../../../src/store/core/shard/store.ts';
+import { turns } from '../../../api/database/thread-played.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 /** The state's loop, played by the test: `tell` says that the shared words changed. */
 class DriverPlayed implements StateDriver {

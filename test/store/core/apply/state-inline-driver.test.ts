@@ -2,10 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Deferred, isThemisError, ThemisError } from '../../../../src/runtime/base/index.js';
-import { StateControl, type StateLoop } from '../../../../src/storage/state/index.js';
-import { StateInlineDriver } from '../../../../src/store/core/apply/state-inline-driver.js';
-import { MemoryStores } from '../../../doubles/index.js';
+import { Deferred, isThemisError, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { StateControl, type StateLoop } from '../../../../src/storage/state/index.ts';
+import { StateInlineDriver } from '../../../../src/store/core/apply/state-inline-driver.ts';
+import { MemoryStores } from '../../../doubles/index.ts';
 
 interface Scene {
   readonly driver: StateInlineDriver;

@@ -1,12 +1,12 @@
 /** The driver of the state's thread, with the thread's words and events played by the test. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { StateControl } from '../../../../src/storage/state/index.js';
-import { StateThreadDriver } from '../../../../src/store/core/apply/state-thread-driver.js';
-import { stateListenerOf } from '../../../../src/store/core/shard/store.js';
-import { ThreadPlayed, turns } from '../../../api/database/thread-played.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import { StateControl } from '../../../../src/storage/state/index.ts';
+import { StateThreadDriver } from '../../../../src/store/core/apply/state-thread-driver.ts';
+import { stateListenerOf } from '../../../../src/store/core/shard/store.ts';
+import { ThreadPlayed, turns } from '../../../api/database/thread-played.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 function played() {
   const control = new StateControl();

@@ -1,7 +1,7 @@
 /** A store over memory twins: what it keeps, what it refuses, that it repeats itself. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
+import { toStoredKey } from '../../../../src/storage/state/records/state-key.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -14,8 +14,8 @@ import {
   powerCut,
   statePath,
   textOf,
-} from '../../../crash/memory-machine.js';
-import { codeThrown } from '../../../fixtures/failures.js';
+} from '../../../crash/memory-machine.ts';
+import { codeThrown } from '../../../fixtures/failures.ts';
 
 const close = ({ store, backend }: OpenedStore): Promise<void> =>
   finished(store.close(), () => backend.tick());

@@ -3,16 +3,16 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { codeOf, KiB } from '../../../../src/runtime/base/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
-import { LiveSnapshots, StateControl } from '../../../../src/storage/state/index.js';
-import type { SharedDeps } from '../../../../src/store/core/backend/backend.js';
-import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
-import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
-import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
-import { stateListenerOf } from '../../../../src/store/core/shard/store.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../../src/index.ts';
+import { codeOf, KiB } from '../../../../src/runtime/base/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
+import { LiveSnapshots, StateControl } from '../../../../src/storage/state/index.ts';
+import type { SharedDeps } from '../../../../src/store/core/backend/backend.ts';
+import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.ts';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.ts';
+import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.ts';
+import { stateListenerOf } from '../../../../src/store/core/shard/store.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const identity = {
   clusterId: new Uint8Array(16).fill(1),
@@ -98,7 +98,7 @@ test('a read-only store, and an open that finds its folder locked, start no thre
   const [closed, locked] = [temporaryFolder(), temporaryFolder()];
   await (await open(closed)).close();
   const db = await open(locked);
-  const entry = new URL('../../../../bundle/index.js', import.meta.url);
+  const entry = new URL('../../../../dist/bundle/index.js', import.meta.url);
   const script = `import { open } from '${entry}';
     process.on('worker', () => console.log('thread'));
     await (await open(process.argv[1], { readOnly: true })).close();

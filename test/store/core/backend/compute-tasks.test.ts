@@ -1,22 +1,22 @@
 /** The tasks of compute threads: over memory twins, and one of them over real files. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import { outcomeValue } from '../../../../src/runtime/pool/index.js';
-import { stateDamage } from '../../../../src/storage/tables/index.js';
-import type { AuditResult } from '../../../../src/storage/tables/leveldb-audit.js';
-import { snapshotPath } from '../../../../src/storage/wal/index.js';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import { outcomeValue } from '../../../../src/runtime/pool/index.ts';
+import { stateDamage } from '../../../../src/storage/tables/index.ts';
+import type { AuditResult } from '../../../../src/storage/tables/leveldb-audit.ts';
+import { snapshotPath } from '../../../../src/storage/wal/index.ts';
 import {
   type ComputeTaskDeps,
   type ComputeTasks,
   runComputeTask,
   runTask,
   type TaskReport,
-} from '../../../../src/store/core/backend/compute-tasks.js';
-import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
-import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { entriesOf, identity, writeSnapshot } from '../../../storage/wal/snapshot-fixture.js';
+} from '../../../../src/store/core/backend/compute-tasks.ts';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.ts';
+import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { entriesOf, identity, writeSnapshot } from '../../../storage/wal/snapshot-fixture.ts';
 
 const directory = '/data';
 const setting = { directory, kernel: undefined, identity };

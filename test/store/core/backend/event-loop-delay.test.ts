@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import {
   EventLoopDelay,
   monitorEventLoop,
-} from '../../../../src/store/core/backend/event-loop-delay.js';
+} from '../../../../src/store/core/backend/event-loop-delay.ts';
 
 function fakeSource() {
   const calls: string[] = [];

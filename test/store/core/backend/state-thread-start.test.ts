@@ -2,28 +2,28 @@
 import { mkdirSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, Deferred, KiB } from '../../../../src/runtime/base/index.js';
-import { nodeFileSystem, nodeTimers } from '../../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { workerUrls } from '../../../../src/runtime/pool/index.js';
-import { ResidentThread } from '../../../../src/runtime/pool/resident-thread.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
+import { codeOf, Deferred, KiB } from '../../../../src/runtime/base/index.ts';
+import { nodeFileSystem, nodeTimers } from '../../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
+import { workerUrls } from '../../../../src/runtime/pool/index.ts';
+import { ResidentThread } from '../../../../src/runtime/pool/resident-thread.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
 import {
   LiveSnapshots,
   levelStores,
   openLevelStore,
   StateControl,
-} from '../../../../src/storage/state/index.js';
-import type { StateArgument } from '../../../../src/store/core/apply/run-state.js';
-import { StateClient } from '../../../../src/store/core/apply/state-client.js';
-import { StateThreadDriver } from '../../../../src/store/core/apply/state-thread-driver.js';
-import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
-import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
-import { prepareState } from '../../../../src/store/core/recovery/state-prepare.js';
-import { stateListenerOf } from '../../../../src/store/core/shard/store.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { recordLength, writeCommandRecord } from '../../../storage/state/commands.js';
-import { folder, openLog } from '../../../storage/wal/log-fixture.js';
+} from '../../../../src/storage/state/index.ts';
+import type { StateArgument } from '../../../../src/store/core/apply/run-state.ts';
+import { StateClient } from '../../../../src/store/core/apply/state-client.ts';
+import { StateThreadDriver } from '../../../../src/store/core/apply/state-thread-driver.ts';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.ts';
+import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.ts';
+import { prepareState } from '../../../../src/store/core/recovery/state-prepare.ts';
+import { stateListenerOf } from '../../../../src/store/core/shard/store.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { recordLength, writeCommandRecord } from '../../../storage/state/commands.ts';
+import { folder, openLog } from '../../../storage/wal/log-fixture.ts';
 
 const identity = {
   clusterId: new Uint8Array(16).fill(1),

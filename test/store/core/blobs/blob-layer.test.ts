@@ -1,12 +1,12 @@
 /** Large values under the whole store, on a machine in memory: when devices open, what is forgotten. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { limits, type ValidatedOptions } from '../../../../src/runtime/config/index.js';
-import type { BlobCompute } from '../../../../src/storage/blob/index.js';
-import type { ReadArgument } from '../../../../src/storage/blob/read-pieces.js';
-import type { PlainStore } from '../../../../src/store/core/plain/plain-store.js';
-import { StreamSource } from '../../../../src/store/writes/stream-source.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { limits, type ValidatedOptions } from '../../../../src/runtime/config/index.ts';
+import type { BlobCompute } from '../../../../src/storage/blob/index.ts';
+import type { ReadArgument } from '../../../../src/storage/blob/read-pieces.ts';
+import type { PlainStore } from '../../../../src/store/core/plain/plain-store.ts';
+import { StreamSource } from '../../../../src/store/writes/stream-source.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -17,8 +17,8 @@ import {
   openOn,
   powerCut,
   textOf,
-} from '../../../crash/memory-machine.js';
-import { FaultyFileSystem } from '../../../doubles/index.js';
+} from '../../../crash/memory-machine.ts';
+import { FaultyFileSystem } from '../../../doubles/index.ts';
 
 const devices = onDevices.devices ?? [];
 const key = bytesOf('key');

@@ -1,13 +1,13 @@
 /** A writer that outruns the state is held to the state's rate, a bounded time ahead of it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { ApplyLag } from '../../../../src/store/core/commit/apply-lag.js';
-import { Committer } from '../../../../src/store/core/commit/committer.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { codeOfFailure } from '../../../fixtures/failures.js';
-import { LogInMemory } from '../log-in-memory.js';
+import { KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { ApplyLag } from '../../../../src/store/core/commit/apply-lag.ts';
+import { Committer } from '../../../../src/store/core/commit/committer.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { codeOfFailure } from '../../../fixtures/failures.ts';
+import { LogInMemory } from '../log-in-memory.ts';
 
 const commandBytes = 128 * KiB;
 

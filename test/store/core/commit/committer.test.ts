@@ -2,14 +2,14 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import type { PendingIndex } from '../../../../src/storage/state/index.js';
-import { Committer } from '../../../../src/store/core/commit/committer.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { codeOfFailure, codeThrown } from '../../../fixtures/failures.js';
-import * as fc from '../../../fixtures/properties.js';
-import { LogInMemory, memoryBytes } from '../log-in-memory.js';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import type { PendingIndex } from '../../../../src/storage/state/index.ts';
+import { Committer } from '../../../../src/store/core/commit/committer.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { codeOfFailure, codeThrown } from '../../../fixtures/failures.ts';
+import * as fc from '../../../fixtures/properties.ts';
+import { LogInMemory, memoryBytes } from '../log-in-memory.ts';
 
 interface World {
   readonly log: LogInMemory;

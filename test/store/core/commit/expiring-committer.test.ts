@@ -1,14 +1,14 @@
 /** The sweeper of a log: which of the writes it waits for. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import { lapsedCount } from '../../../../src/storage/state/index.js';
-import { type Expiry, expiryKey } from '../../../../src/storage/state/records/state-key.js';
-import { createExpiringCommitter } from '../../../../src/store/core/commit/expiring-committer.js';
-import { backgroundOn, ManualClock, MemoryStores, memoryTimers } from '../../../doubles/index.js';
-import { LogInMemory } from '../log-in-memory.js';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import { lapsedCount } from '../../../../src/storage/state/index.ts';
+import { type Expiry, expiryKey } from '../../../../src/storage/state/records/state-key.ts';
+import { createExpiringCommitter } from '../../../../src/store/core/commit/expiring-committer.ts';
+import { backgroundOn, ManualClock, MemoryStores, memoryTimers } from '../../../doubles/index.ts';
+import { LogInMemory } from '../log-in-memory.ts';
 
 /** A started sweeper over a state that applies nothing by itself. */
 async function world() {

@@ -1,14 +1,14 @@
 /** The sweeper: when it looks, how much it takes at once, and how it takes a clock that jumps. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Expiry } from '../../../../src/storage/state/index.js';
+import type { Expiry } from '../../../../src/storage/state/index.ts';
 import {
   debtMax,
   ExpirySweeper,
   steadyMs,
   sweepKeysMax,
-} from '../../../../src/store/core/commit/expiry-sweeper.js';
-import { backgroundOn, ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/store/core/commit/expiry-sweeper.ts';
+import { backgroundOn, ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 /** A list of expiries, and a sweeper over it. */
 class World {

@@ -1,16 +1,16 @@
 /** Every folder has one kind, and every door has a decision for every kind. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, messageOf } from '../../../../src/runtime/base/index.js';
-import { type FileSystem, makeWithParents, parentOf } from '../../../../src/runtime/io/index.js';
+import { codeOf, messageOf } from '../../../../src/runtime/base/index.ts';
+import { type FileSystem, makeWithParents, parentOf } from '../../../../src/runtime/io/index.ts';
 import {
   checkFolderAt,
   type Door,
   decisionAt,
   doors,
-} from '../../../../src/store/core/folder/folder-doors.js';
-import { type FolderKind, inspectFolder } from '../../../../src/store/core/folder/folder-kind.js';
-import { FaultyFileSystem, MemoryFileSystem } from '../../../doubles/index.js';
+} from '../../../../src/store/core/folder/folder-doors.ts';
+import { type FolderKind, inspectFolder } from '../../../../src/store/core/folder/folder-kind.ts';
+import { FaultyFileSystem, MemoryFileSystem } from '../../../doubles/index.ts';
 
 const path = '/srv/data';
 const block = new Uint8Array(4096);

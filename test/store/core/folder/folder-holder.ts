@@ -5,7 +5,7 @@ import { ClassicLevel } from 'classic-level';
 import {
   acquireFolderLock,
   type FolderLock,
-} from '../../../../src/store/core/folder/folder-lock.js';
+} from '../../../../src/store/core/folder/folder-lock.ts';
 
 /** With the addon, without it, and as Themis 0.1.0a did: by LevelDB's lock alone. */
 export const holderKinds = ['addon', 'portable', 'level'] as const;

@@ -5,9 +5,9 @@
  *   release FOLDER       `released`
  */
 import { createInterface } from 'node:readline';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import type { FolderLock } from '../../../../src/store/core/folder/folder-lock.js';
-import { type HolderKind, takeFolder } from './folder-holder.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import type { FolderLock } from '../../../../src/store/core/folder/folder-lock.ts';
+import { type HolderKind, takeFolder } from './folder-holder.ts';
 
 const locks = new Map<string, FolderLock>();
 

@@ -7,13 +7,13 @@ import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, isThemisError } from '../../../../src/runtime/base/index.js';
-import { loadFileLock } from '../../../../src/runtime/kernel/index.js';
-import { acquireFolderLock } from '../../../../src/store/core/folder/folder-lock.js';
-import { testAddon, testKernel } from '../../../fixtures/addon.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { testLinux } from '../../../runner/skip.js';
-import { type HolderKind, holderKinds, readAllFiles, takeFolder } from './folder-holder.js';
+import { codeOf, isThemisError } from '../../../../src/runtime/base/index.ts';
+import { loadFileLock } from '../../../../src/runtime/kernel/index.ts';
+import { acquireFolderLock } from '../../../../src/store/core/folder/folder-lock.ts';
+import { testAddon, testKernel } from '../../../fixtures/addon.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { testLinux } from '../../../runner/skip.ts';
+import { type HolderKind, holderKinds, readAllFiles, takeFolder } from './folder-holder.ts';
 
 const root = temporaryFolder();
 const ownKinds = ['addon', 'portable'] as const;
@@ -29,7 +29,7 @@ class OtherProcess {
   readonly #child: ChildProcess;
 
   constructor() {
-    const script = fileURLToPath(new URL('./folder-lock-child.js', import.meta.url));
+    const script = fileURLToPath(new URL('./folder-lock-child.ts', import.meta.url));
     this.#child = spawn(process.execPath, [script], { stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
@@ -179,7 +179,7 @@ test('an older version in the same process keeps its folder', async () => {
 });
 
 async function attemptOfThread(kind: HolderKind, folder: string): Promise<unknown> {
-  const module = new URL('./folder-holder.js', import.meta.url).href;
+  const module = new URL('./folder-holder.ts', import.meta.url).href;
   const thread = new Worker(
     `import('${module}').then(({ takeFolder }) => takeFolder('${kind}', '${folder}')).then(
       () => require('node:worker_threads').parentPort.postMessage('taken'),

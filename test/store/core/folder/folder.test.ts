@@ -2,22 +2,22 @@
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, viewOf } from '../../../../src/runtime/base/index.js';
+import { codeOf, viewOf } from '../../../../src/runtime/base/index.ts';
 import {
   type FileSystem,
   nodeFileSystem,
   seededRandom,
   systemRandom,
-} from '../../../../src/runtime/io/index.js';
+} from '../../../../src/runtime/io/index.ts';
 import {
   type Folder,
   openFolder,
   prepareFolder,
-} from '../../../../src/store/core/folder/folder.js';
-import { FaultyFileSystem, MemoryFileSystem } from '../../../doubles/index.js';
-import { hasCode } from '../../../fixtures/failures.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { tableKernel } from '../../../storage/wal/table-kernel.js';
+} from '../../../../src/store/core/folder/folder.ts';
+import { FaultyFileSystem, MemoryFileSystem } from '../../../doubles/index.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { tableKernel } from '../../../storage/wal/table-kernel.ts';
 
 const location = '/srv/data';
 const clock = { wallMs: () => 1.7e12 + 0.5, monotonicMs: () => 0 };

@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import { openLevelStore } from '../../../../src/storage/state/index.js';
-import { adoptMovedState, copyState } from '../../../../src/store/core/folder/state-copy.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { nodeFileSystem } from '../../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import { openLevelStore } from '../../../../src/storage/state/index.ts';
+import { adoptMovedState, copyState } from '../../../../src/store/core/folder/state-copy.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const around = { fileSystem: nodeFileSystem(), kernel: loadKernel().kernel };
 

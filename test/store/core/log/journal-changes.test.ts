@@ -2,23 +2,23 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { blockOf, entryKinds, logStart } from '../../../../src/protocols/consensus/entry-block.js';
+import { blockOf, entryKinds, logStart } from '../../../../src/protocols/consensus/entry-block.ts';
 import {
   type EntryName,
   recordBytes,
   writeRecord,
-} from '../../../../src/protocols/consensus/index.js';
-import { codeOf, must } from '../../../../src/runtime/base/index.js';
+} from '../../../../src/protocols/consensus/index.ts';
+import { codeOf, must } from '../../../../src/runtime/base/index.ts';
 import {
   operationKinds,
   writeCommandHeader,
   writeOperation,
-} from '../../../../src/storage/state/index.js';
-import type { LogWriter } from '../../../../src/storage/wal/index.js';
-import { readJournalChanges } from '../../../../src/store/core/log/journal-changes.js';
-import { commitsOf } from '../../../../src/store/watch/index.js';
-import { FaultyFileSystem, type FileCall, type MemoryFileSystem } from '../../../doubles/index.js';
-import * as fc from '../../../fixtures/properties.js';
+} from '../../../../src/storage/state/index.ts';
+import type { LogWriter } from '../../../../src/storage/wal/index.ts';
+import { readJournalChanges } from '../../../../src/store/core/log/journal-changes.ts';
+import { commitsOf } from '../../../../src/store/watch/index.ts';
+import { FaultyFileSystem, type FileCall, type MemoryFileSystem } from '../../../doubles/index.ts';
+import * as fc from '../../../fixtures/properties.ts';
 import {
   append,
   dir,
@@ -27,7 +27,7 @@ import {
   openLog,
   optionsOf,
   segmentBytes,
-} from '../../../storage/wal/log-fixture.js';
+} from '../../../storage/wal/log-fixture.ts';
 
 interface Logged {
   readonly key: string;

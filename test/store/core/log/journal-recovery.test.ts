@@ -7,14 +7,14 @@ import {
   logStart,
   recordBytes,
   writeRecord,
-} from '../../../../src/protocols/consensus/index.js';
-import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
-import type { Damage } from '../../../../src/storage/wal/index.js';
-import { LogRecord } from '../../../../src/storage/wal/log-record.js';
-import { firstMembership } from '../../../../src/store/core/log/first-group.js';
-import { JournalRecovery, reviveGroup } from '../../../../src/store/core/log/journal-recovery.js';
-import { command } from '../../../api/database/replica-world.js';
-import { baseOf } from '../../../protocols/consensus/journal-fixture.js';
+} from '../../../../src/protocols/consensus/index.ts';
+import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.ts';
+import type { Damage } from '../../../../src/storage/wal/index.ts';
+import { LogRecord } from '../../../../src/storage/wal/log-record.ts';
+import { firstMembership } from '../../../../src/store/core/log/first-group.ts';
+import { JournalRecovery, reviveGroup } from '../../../../src/store/core/log/journal-recovery.ts';
+import { command } from '../../../api/database/replica-world.ts';
+import { baseOf } from '../../../protocols/consensus/journal-fixture.ts';
 
 const membership = firstMembership([{ node: 1, incarnation: 1 }]);
 

@@ -1,27 +1,27 @@
 /** How the log starts: ballots, the superblock's guard over it, and what the report says. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../../../src/runtime/base/index.js';
-import type { FileSystem } from '../../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
+import { KiB } from '../../../../src/runtime/base/index.ts';
+import type { FileSystem } from '../../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
 import {
   Log,
   LogInlineDriver,
   logControlWords,
   readSuperblock,
   superblockPath,
-} from '../../../../src/storage/wal/index.js';
-import { segmentName } from '../../../../src/storage/wal/segment.js';
+} from '../../../../src/storage/wal/index.ts';
+import { segmentName } from '../../../../src/storage/wal/segment.ts';
 import {
   type LogDeps,
   type LogStart,
   type StartedLog,
   startLog,
-} from '../../../../src/store/core/log/log-service.js';
-import { commandStream } from '../../../../src/store/core/log/log-terms.js';
-import { FaultyFileSystem, ManualClock, MemoryFileSystem } from '../../../doubles/index.js';
-import { codeThrown } from '../../../fixtures/failures.js';
-import { commandOf } from '../../../storage/state/commands.js';
+} from '../../../../src/store/core/log/log-service.ts';
+import { commandStream } from '../../../../src/store/core/log/log-terms.ts';
+import { FaultyFileSystem, ManualClock, MemoryFileSystem } from '../../../doubles/index.ts';
+import { codeThrown } from '../../../fixtures/failures.ts';
+import { commandOf } from '../../../storage/state/commands.ts';
 
 const directory = '/data';
 const segmentBytes = 64 * KiB;

@@ -1,12 +1,12 @@
 /** The catalog: what every instrument counts, and that all of it fits the arena. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errorCodes } from '../../../../src/runtime/base/index.js';
-import { attachRegion, MetricsArena } from '../../../../src/runtime/telemetry/index.js';
+import { errorCodes } from '../../../../src/runtime/base/index.ts';
+import { attachRegion, MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
 import {
   defineMetrics,
   operationKinds,
-} from '../../../../src/store/core/metrics/metric-catalog.js';
+} from '../../../../src/store/core/metrics/metric-catalog.ts';
 
 function readValue(arena: MetricsArena, name: string, label?: string): number | undefined {
   const { series } = arena.read(name);

@@ -3,17 +3,17 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
-import { nodeRuntime } from '../../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
+import { BackgroundScheduler } from '../../../../src/runtime/background/index.ts';
+import { nodeRuntime } from '../../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
 import {
   EventLoopDelay,
   monitorEventLoop,
-} from '../../../../src/store/core/backend/event-loop-delay.js';
-import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
-import { Metrics } from '../../../../src/store/core/metrics/metrics.js';
-import { monitored } from '../../../runtime/slo/monitored.js';
+} from '../../../../src/store/core/backend/event-loop-delay.ts';
+import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.ts';
+import { Metrics } from '../../../../src/store/core/metrics/metrics.ts';
+import { monitored } from '../../../runtime/slo/monitored.ts';
 
 const backend = {
   background: new BackgroundScheduler(nodeRuntime()),

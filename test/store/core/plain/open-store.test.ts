@@ -1,13 +1,13 @@
 /** Opening, step by step over memory twins: when a step fails, those before it are taken back. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, ThemisError } from '../../../../src/runtime/base/index.js';
-import { validateOptions } from '../../../../src/runtime/config/index.js';
-import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import type { Backend } from '../../../../src/store/core/backend/backend.js';
-import { createMemoryBackend } from '../../../../src/store/core/backend/backend-memory.js';
-import { openStoreOn } from '../../../../src/store/core/plain/open-store.js';
+import { KiB, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { validateOptions } from '../../../../src/runtime/config/index.ts';
+import { type FileSystem, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import type { Backend } from '../../../../src/store/core/backend/backend.ts';
+import { createMemoryBackend } from '../../../../src/store/core/backend/backend-memory.ts';
+import { openStoreOn } from '../../../../src/store/core/plain/open-store.ts';
 import {
   bytesOf,
   codeOfFailure,
@@ -17,8 +17,8 @@ import {
   newMachine,
   openOn,
   segmentBytes,
-} from '../../../crash/memory-machine.js';
-import { FaultyFileSystem, ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../crash/memory-machine.ts';
+import { FaultyFileSystem, ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const kernel = loadKernel({ force: undefined });
 const options = {

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/api/database/index.js';
-import { bytesOf, newMachine, openOn } from '../../../crash/memory-machine.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../../src/api/database/index.ts';
+import { bytesOf, newMachine, openOn } from '../../../crash/memory-machine.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 test('the status follows commits, what is applied, snapshots and readers', async () => {
   const { store } = await openOn(newMachine());

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { nodeFileSystem, writeSmallFile } from '../../../../src/runtime/io/index.js';
-import { stateDamage } from '../../../../src/storage/tables/index.js';
-import { migrateFolder } from '../../../../src/store/core/folder/migrations.js';
+import { open } from '../../../../src/index.ts';
+import { nodeFileSystem, writeSmallFile } from '../../../../src/runtime/io/index.ts';
+import { stateDamage } from '../../../../src/storage/tables/index.ts';
+import { migrateFolder } from '../../../../src/store/core/folder/migrations.ts';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
   writeCorruptionMarker,
-} from '../../../../src/store/core/recovery/corruption-marker.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+} from '../../../../src/store/core/recovery/corruption-marker.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 const segmentBytes = 1 << 20;
 /** Writes until the state must have been built: some seconds of them. */

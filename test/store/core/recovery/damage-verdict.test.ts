@@ -1,11 +1,11 @@
 /** The verdict on a damaged log, for every case of its table. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import type { Damage } from '../../../../src/storage/wal/index.js';
-import type { LogReport } from '../../../../src/store/core/log/log-service.js';
-import { commandStream } from '../../../../src/store/core/log/log-terms.js';
-import { judgeLog, type LogVerdict } from '../../../../src/store/core/recovery/damage-verdict.js';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import type { Damage } from '../../../../src/storage/wal/index.ts';
+import type { LogReport } from '../../../../src/store/core/log/log-service.ts';
+import { commandStream } from '../../../../src/store/core/log/log-terms.ts';
+import { judgeLog, type LogVerdict } from '../../../../src/store/core/recovery/damage-verdict.ts';
 
 const applied = 100;
 const file = '/data/log/0000000000000001.wal';

@@ -4,23 +4,23 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bufferOf, codeOf } from '../../../../src/runtime/base/index.js';
-import { snapshotPath } from '../../../../src/storage/wal/index.js';
-import { stateDirectory } from '../../../../src/store/core/folder/state-copy.js';
+import { bufferOf, codeOf } from '../../../../src/runtime/base/index.ts';
+import { snapshotPath } from '../../../../src/storage/wal/index.ts';
+import { stateDirectory } from '../../../../src/store/core/folder/state-copy.ts';
 import {
   prepareState,
   type StatePrepare,
-} from '../../../../src/store/core/recovery/state-prepare.js';
-import { FaultyFileSystem, type MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
-import { testProbes } from '../../../simulation/probe-table.js';
+} from '../../../../src/store/core/recovery/state-prepare.ts';
+import { FaultyFileSystem, type MemoryFileSystem, MemoryStores } from '../../../doubles/index.ts';
+import { testProbes } from '../../../simulation/probe-table.ts';
 import {
   dir,
   emptyFolder,
   entriesOf,
   identity,
   writeSnapshot,
-} from '../../../storage/wal/snapshot-fixture.js';
-import { tableKernel as kernel } from '../../../storage/wal/table-kernel.js';
+} from '../../../storage/wal/snapshot-fixture.ts';
+import { tableKernel as kernel } from '../../../storage/wal/table-kernel.ts';
 
 const statePath = stateDirectory(dir);
 

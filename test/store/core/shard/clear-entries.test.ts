@@ -1,14 +1,14 @@
 /** A clear: when it reads only keys, and which keys it keeps. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
-import type { StoreEntry } from '../../../../src/storage/state/index.js';
-import { Committer } from '../../../../src/store/core/commit/committer.js';
-import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
-import { clearEntries } from '../../../../src/store/core/shard/clear-entries.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
-import { LogInMemory } from '../log-in-memory.js';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
+import type { StoreEntry } from '../../../../src/storage/state/index.ts';
+import { Committer } from '../../../../src/store/core/commit/committer.ts';
+import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.ts';
+import { clearEntries } from '../../../../src/store/core/shard/clear-entries.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
+import { LogInMemory } from '../log-in-memory.ts';
 
 interface Scene {
   readonly reverse?: boolean;

@@ -1,9 +1,9 @@
 /** The estimate of keys in stores whose kinds of keys differ in size. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { KeyRange } from '../../../../src/runtime/base/index.js';
-import { lowerBound } from '../../../../src/runtime/base/index.js';
-import { estimateKeys } from '../../../../src/store/core/shard/key-estimate.js';
+import type { KeyRange } from '../../../../src/runtime/base/index.ts';
+import { lowerBound } from '../../../../src/runtime/base/index.ts';
+import { estimateKeys } from '../../../../src/store/core/shard/key-estimate.ts';
 
 type Kinds = Readonly<Record<string, readonly [count: number, entryBytes: number]>>;
 

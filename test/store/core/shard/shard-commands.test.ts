@@ -1,8 +1,8 @@
 /** Commands that a plain store decides at its log. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../../src/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 test('the refusals that one commit releases let the event loop turn', async () => {
   await using db = await open(temporaryFolder(), { segmentBytes: 1 << 22 });

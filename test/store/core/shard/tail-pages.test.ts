@@ -1,11 +1,11 @@
 /** The commands that a store keeps in memory for its archive. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB, must } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { commandOf } from '../../../../src/store/backup/archive/runs.js';
-import { TailPages } from '../../../../src/store/core/shard/tail-pages.js';
-import { ChangePageBuilder, commitsOf } from '../../../../src/store/watch/index.js';
+import { MiB, must } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { commandOf } from '../../../../src/store/backup/archive/runs.ts';
+import { TailPages } from '../../../../src/store/core/shard/tail-pages.ts';
+import { ChangePageBuilder, commitsOf } from '../../../../src/store/watch/index.ts';
 
 const range = { lt: Buffer.from('x') };
 

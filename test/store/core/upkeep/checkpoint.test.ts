@@ -1,15 +1,15 @@
 /** Checkpoints: the order of their steps, what is truncated, and what becomes of failures. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
-import { GiB, isThemisError, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
-import { limits } from '../../../../src/runtime/config/index.js';
-import { keepProcessAlive, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
+import { BackgroundScheduler } from '../../../../src/runtime/background/index.ts';
+import { GiB, isThemisError, MiB, ThemisError } from '../../../../src/runtime/base/index.ts';
+import { limits } from '../../../../src/runtime/config/index.ts';
+import { keepProcessAlive, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.ts';
 import {
   Checkpoint,
   type CheckpointOptions,
-} from '../../../../src/store/core/upkeep/checkpoint.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+} from '../../../../src/store/core/upkeep/checkpoint.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 interface World {
   readonly checkpoint: Checkpoint;

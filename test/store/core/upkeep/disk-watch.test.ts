@@ -1,8 +1,8 @@
 /** The watch of a full disk reports each change of level once, and ends when there is room. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { spaceLevels } from '../../../../src/storage/wal/index.js';
-import { DiskWatch } from '../../../../src/store/core/index.js';
+import { spaceLevels } from '../../../../src/storage/wal/index.ts';
+import { DiskWatch } from '../../../../src/store/core/index.ts';
 
 function fullDisk() {
   const log = { spaceLevel: spaceLevels.deletesOnly as number, mustShed: false };

@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { limits, validateOptions } from '../../../../src/runtime/config/index.js';
-import { EventLog } from '../../../../src/runtime/events/index.js';
-import { folderBytes, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
-import { type SpaceLevel, spaceLevels } from '../../../../src/storage/wal/index.js';
-import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
-import { IdleCleanup } from '../../../../src/store/core/index.js';
-import { openStoreOn } from '../../../../src/store/core/plain/open-store.js';
-import { keyAt, load, readers, valueAt } from '../../../crash/large-state.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { until } from '../../../promises/trial.js';
+import { open } from '../../../../src/index.ts';
+import { KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { limits, validateOptions } from '../../../../src/runtime/config/index.ts';
+import { EventLog } from '../../../../src/runtime/events/index.ts';
+import { folderBytes, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.ts';
+import { type SpaceLevel, spaceLevels } from '../../../../src/storage/wal/index.ts';
+import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.ts';
+import { IdleCleanup } from '../../../../src/store/core/index.ts';
+import { openStoreOn } from '../../../../src/store/core/plain/open-store.ts';
+import { keyAt, load, readers, valueAt } from '../../../crash/large-state.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { until } from '../../../promises/trial.ts';
 
 /** Real timers, except for those of `pauseMs`, which `endPeriod` fires. */
 function pauseTimers() {

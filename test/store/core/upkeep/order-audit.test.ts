@@ -4,16 +4,16 @@ import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { Deferred } from '../../../../src/runtime/base/index.js';
-import { bodyOf } from '../../../../src/runtime/codec/index.js';
-import { keepProcessAlive, nodeFileSystem, withFile } from '../../../../src/runtime/io/index.js';
-import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { levelStores } from '../../../../src/storage/state/index.js';
-import { tableName, tablesIn } from '../../../../src/storage/tables/index.js';
-import { blockEntries, dataBlocks } from '../../../../src/storage/tables/leveldb-table.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { fragment } from '../../../storage/tables/leveldb-log-bytes.js';
+import { open } from '../../../../src/index.ts';
+import { Deferred } from '../../../../src/runtime/base/index.ts';
+import { bodyOf } from '../../../../src/runtime/codec/index.ts';
+import { keepProcessAlive, nodeFileSystem, withFile } from '../../../../src/runtime/io/index.ts';
+import { portableKernel } from '../../../../src/runtime/kernel/index.ts';
+import { levelStores } from '../../../../src/storage/state/index.ts';
+import { tableName, tablesIn } from '../../../../src/storage/tables/index.ts';
+import { blockEntries, dataBlocks } from '../../../../src/storage/tables/leveldb-table.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { fragment } from '../../../storage/tables/leveldb-log-bytes.ts';
 
 type OpenOptions = NonNullable<Parameters<typeof open<string, string>>[1]>;
 

@@ -4,14 +4,14 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
-import { type FileSystem, nodeFileSystem } from '../../../../src/runtime/io/index.js';
-import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import { openLevelStore } from '../../../../src/storage/state/index.js';
-import { nextCompactionStep, removeUnusedTables } from '../../../../src/storage/tables/index.js';
-import { ShardSpace } from '../../../../src/store/core/shard/shard-space.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { until } from '../../../promises/trial.js';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { type FileSystem, nodeFileSystem } from '../../../../src/runtime/io/index.ts';
+import { loadKernel } from '../../../../src/runtime/kernel/index.ts';
+import { openLevelStore } from '../../../../src/storage/state/index.ts';
+import { nextCompactionStep, removeUnusedTables } from '../../../../src/storage/tables/index.ts';
+import { ShardSpace } from '../../../../src/store/core/shard/shard-space.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { until } from '../../../promises/trial.ts';
 
 const { kernel } = loadKernel();
 /** Of a disk of three times this size. */

@@ -8,17 +8,17 @@ import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { KiB, MiB } from '../../../../src/runtime/base/index.js';
-import { limits, validateOptions } from '../../../../src/runtime/config/index.js';
-import { nodeTimers, type Timers, unlessRefused } from '../../../../src/runtime/io/index.js';
-import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
-import { openStoreOn } from '../../../../src/store/core/plain/open-store.js';
-import { testAddon } from '../../../fixtures/addon.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { until } from '../../../promises/trial.js';
+import { open } from '../../../../src/index.ts';
+import { KiB, MiB } from '../../../../src/runtime/base/index.ts';
+import { limits, validateOptions } from '../../../../src/runtime/config/index.ts';
+import { nodeTimers, type Timers, unlessRefused } from '../../../../src/runtime/io/index.ts';
+import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.ts';
+import { openStoreOn } from '../../../../src/store/core/plain/open-store.ts';
+import { testAddon } from '../../../fixtures/addon.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { until } from '../../../promises/trial.ts';
 
-const entry = new URL('../../../../bundle/index.js', import.meta.url).href;
+const entry = new URL('../../../../dist/bundle/index.js', import.meta.url).href;
 
 function filesIn(folder: string, pattern: RegExp): string[] {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });

@@ -1,11 +1,11 @@
 /** Damage that health() reports has a marker, whoever has found it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { tablesDamaged } from '../../../../src/storage/tables/index.js';
-import { FileConditions } from '../../../../src/store/core/upkeep/file-conditions.js';
-import { StateRepair } from '../../../../src/store/core/upkeep/state-repair.js';
-import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import { tablesDamaged } from '../../../../src/storage/tables/index.ts';
+import { FileConditions } from '../../../../src/store/core/upkeep/file-conditions.ts';
+import { StateRepair } from '../../../../src/store/core/upkeep/state-repair.ts';
+import { ManualClock, memoryTimers } from '../../../doubles/index.ts';
 
 const damage = tablesDamaged('A table is damaged.', ['000007.ldb']);
 const noSource = new ThemisError('THEMIS_SNAPSHOT_CORRUPT', 'No snapshot is sound.');

@@ -1,11 +1,11 @@
 /** The mix of all calls finds nothing in a store, and finds each read that is made to be wrong. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open, type Themis } from '../../../../src/index.js';
-import { isolationOf, judge } from '../../../../src/tools/chaos/workloads/observations.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { mustBeClean } from '../verdicts.js';
-import { observe } from './api-workload.js';
+import { open, type Themis } from '../../../../src/index.ts';
+import { isolationOf, judge } from '../../../../src/tools/chaos/workloads/observations.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { mustBeClean } from '../verdicts.ts';
+import { observe } from './api-workload.ts';
 
 const options = { durability: 'buffered' } as const;
 const everyCall = [

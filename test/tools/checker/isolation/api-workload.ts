@@ -1,11 +1,11 @@
 /** Runs clients of the public API in this process, each until the calls are used up. */
 
-import type { Themis } from '../../../../src/index.js';
-import type { ProtocolName } from '../../../../src/protocols/transaction/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { ApiClient } from '../../../../src/tools/chaos/workloads/api-client.js';
-import type { ClientRecord } from '../../../../src/tools/chaos/workloads/observations.js';
-import { runClients } from './database.js';
+import type { Themis } from '../../../../src/index.ts';
+import type { ProtocolName } from '../../../../src/protocols/transaction/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { ApiClient } from '../../../../src/tools/chaos/workloads/api-client.ts';
+import type { ClientRecord } from '../../../../src/tools/chaos/workloads/observations.ts';
+import { runClients } from './database.ts';
 
 const clients = 6;
 const callsOfGeneration = 60;

@@ -1,9 +1,9 @@
 /** Every anomaly in a history made by hand, and histories that have none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.js';
-import { findAnomalies } from '../../../../src/tools/checker/isolation/check.js';
-import { historyOf } from './written-history.js';
+import type { AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.ts';
+import { findAnomalies } from '../../../../src/tools/checker/isolation/check.ts';
+import { historyOf } from './written-history.ts';
 
 interface Case {
   readonly title: string;

@@ -1,7 +1,7 @@
 /** The database interface of workloads, and clients that use it at the same time. */
 
-import type { RandomStream } from '../../../../src/runtime/io/index.js';
-import { isAbort } from '../../../../src/tools/checker/isolation/abort.js';
+import type { RandomStream } from '../../../../src/runtime/io/index.ts';
+import { isAbort } from '../../../../src/tools/checker/isolation/abort.ts';
 
 export interface WorkloadTransaction {
   get(key: string): Promise<string | undefined>;

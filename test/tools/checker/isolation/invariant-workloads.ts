@@ -2,7 +2,7 @@
  * Workloads whose data has a property that every transaction keeps: accounts have a constant sum,
  * and links form one ring. They go on with what is there, so they also run after a crash.
  */
-import type { Anomaly } from '../../../../src/tools/checker/isolation/anomaly.js';
+import type { Anomaly } from '../../../../src/tools/checker/isolation/anomaly.ts';
 import {
   type Load,
   persist,
@@ -10,7 +10,7 @@ import {
   transact,
   type WorkloadDatabase,
   type WorkloadTransaction,
-} from './database.js';
+} from './database.ts';
 
 interface Invariant {
   readonly start: readonly (readonly [key: string, value: string])[];

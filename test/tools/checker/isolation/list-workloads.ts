@@ -1,10 +1,10 @@
 /** Workloads of lists: random ones, and those that provoke one anomaly. All need unused keys. */
 
-import type { Anomaly } from '../../../../src/tools/checker/isolation/anomaly.js';
-import { findAnomalies } from '../../../../src/tools/checker/isolation/check.js';
-import type { ListStep, ListSteps } from '../../../../src/tools/checker/isolation/transactions.js';
-import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.js';
-import { concurrent, transactionsOf } from '../verdicts.js';
+import type { Anomaly } from '../../../../src/tools/checker/isolation/anomaly.ts';
+import { findAnomalies } from '../../../../src/tools/checker/isolation/check.ts';
+import type { ListStep, ListSteps } from '../../../../src/tools/checker/isolation/transactions.ts';
+import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.ts';
+import { concurrent, transactionsOf } from '../verdicts.ts';
 import {
   type Load,
   persist,
@@ -12,7 +12,7 @@ import {
   transact,
   type WorkloadDatabase,
   type WorkloadTransaction,
-} from './database.js';
+} from './database.ts';
 
 const read = (key: string): ListStep => ({ f: 'read', key, list: null });
 const append = (key: string, value: number): ListStep => ({ f: 'append', key, value });

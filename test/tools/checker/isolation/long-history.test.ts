@@ -1,13 +1,13 @@
 /** Long histories are checked in the time that their length asks for, and the rate is printed. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../../src/runtime/base/index.js';
-import { nodeClock, seededRandom } from '../../../../src/runtime/io/index.js';
-import { findAnomalies } from '../../../../src/tools/checker/isolation/check.js';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { nodeClock, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { findAnomalies } from '../../../../src/tools/checker/isolation/check.ts';
 import type {
   ListStep,
   RecordedTransaction,
-} from '../../../../src/tools/checker/isolation/transactions.js';
+} from '../../../../src/tools/checker/isolation/transactions.ts';
 
 const clock = nodeClock();
 

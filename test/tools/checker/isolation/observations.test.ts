@@ -1,16 +1,16 @@
 /** Written histories of scans, absent keys, the bank and watches: the verdict on each. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ClientRecord, judge } from '../../../../src/tools/chaos/workloads/observations.js';
-import type { AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.js';
-import { findAnomalies } from '../../../../src/tools/checker/isolation/check.js';
-import { readOf, writesOf } from '../../../../src/tools/checker/isolation/stored-lists.js';
+import { type ClientRecord, judge } from '../../../../src/tools/chaos/workloads/observations.ts';
+import type { AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.ts';
+import { findAnomalies } from '../../../../src/tools/checker/isolation/check.ts';
+import { readOf, writesOf } from '../../../../src/tools/checker/isolation/stored-lists.ts';
 import {
   findWatchAnomalies,
   type WatchedChange,
-} from '../../../../src/tools/checker/isolation/watch-anomalies.js';
-import { mustBeClean } from '../verdicts.js';
-import { historyOf } from './written-history.js';
+} from '../../../../src/tools/checker/isolation/watch-anomalies.ts';
+import { mustBeClean } from '../verdicts.ts';
+import { historyOf } from './written-history.ts';
 
 const namesOf = (anomalies: readonly { name: AnomalyName }[]) => anomalies.map(({ name }) => name);
 

@@ -4,14 +4,14 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
-import { findAnomalies } from '../../../../src/tools/checker/isolation/check.js';
+import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { findAnomalies } from '../../../../src/tools/checker/isolation/check.ts';
 import {
   describeTransaction,
   type ListStep,
   type RecordedTransaction,
-} from '../../../../src/tools/checker/isolation/transactions.js';
-import { concurrent } from '../verdicts.js';
+} from '../../../../src/tools/checker/isolation/transactions.ts';
+import { concurrent } from '../verdicts.ts';
 
 const keys = ['x', 'y'];
 

@@ -1,13 +1,13 @@
 /** Transactions over several shards in one process: what snapshot isolation allows, and no more. */
 import { test } from 'uvu';
-import type { RoutedStore } from '../../../../src/cluster/router/index.js';
-import type { Attempt, ProtocolName } from '../../../../src/protocols/transaction/index.js';
-import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
-import { mustBeClean } from '../verdicts.js';
-import type { WorkloadDatabase, WorkloadTransaction } from './database.js';
-import { bank, cycle } from './invariant-workloads.js';
-import { listAppend, longFork, writeSkew } from './list-workloads.js';
+import type { RoutedStore } from '../../../../src/cluster/router/index.ts';
+import type { Attempt, ProtocolName } from '../../../../src/protocols/transaction/index.ts';
+import { keepProcessAlive, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { mustBeClean } from '../verdicts.ts';
+import type { WorkloadDatabase, WorkloadTransaction } from './database.ts';
+import { bank, cycle } from './invariant-workloads.ts';
+import { listAppend, longFork, writeSkew } from './list-workloads.ts';
 
 const release = keepProcessAlive();
 test.after(release);

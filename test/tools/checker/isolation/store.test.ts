@@ -1,12 +1,12 @@
 /** Transactions of a store on real files are strictly serializable under every workload. */
 import { test } from 'uvu';
-import { open } from '../../../../src/api/database/index.js';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { mustBeClean } from '../verdicts.js';
-import type { WorkloadDatabase } from './database.js';
-import { bank, cycle } from './invariant-workloads.js';
-import { listAppend, longFork, writeSkew } from './list-workloads.js';
+import { open } from '../../../../src/api/database/index.ts';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { mustBeClean } from '../verdicts.ts';
+import type { WorkloadDatabase } from './database.ts';
+import { bank, cycle } from './invariant-workloads.ts';
+import { listAppend, longFork, writeSkew } from './list-workloads.ts';
 
 test('no workload finds an anomaly', async () => {
   const db = await open(temporaryFolder());

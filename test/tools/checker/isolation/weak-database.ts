@@ -2,9 +2,9 @@
  * A database in memory that is as isolated as it is told to be, to see which workload and which
  * check find what. Seeded: after each call other transactions may go on.
  */
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../../src/runtime/io/index.js';
-import type { WorkloadDatabase, WorkloadTransaction } from './database.js';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import type { RandomStream } from '../../../../src/runtime/io/index.ts';
+import type { WorkloadDatabase, WorkloadTransaction } from './database.ts';
 
 export type Isolation =
   /** Keys that were read or written are unchanged at the commit. */

@@ -1,13 +1,13 @@
 /** Each workload finds what it is for in databases that are not isolated, and nothing in others. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import type { Anomaly, AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.js';
-import { mustBeClean } from '../verdicts.js';
-import type { Load, WorkloadDatabase } from './database.js';
-import { bank, cycle } from './invariant-workloads.js';
-import { listAppend, longFork, writeSkew } from './list-workloads.js';
-import { type Isolation, WeakDatabase } from './weak-database.js';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import type { Anomaly, AnomalyName } from '../../../../src/tools/checker/isolation/anomaly.ts';
+import { mustBeClean } from '../verdicts.ts';
+import type { Load, WorkloadDatabase } from './database.ts';
+import { bank, cycle } from './invariant-workloads.ts';
+import { listAppend, longFork, writeSkew } from './list-workloads.ts';
+import { type Isolation, WeakDatabase } from './weak-database.ts';
 
 type Workload = (db: WorkloadDatabase, load: Load) => Promise<Anomaly[]>;
 

@@ -8,9 +8,9 @@ import type {
   Attempt,
   ProtocolName,
   Transactions,
-} from '../../../../src/protocols/transaction/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.js';
+} from '../../../../src/protocols/transaction/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
 
 const release = keepProcessAlive();
 test.after(release);

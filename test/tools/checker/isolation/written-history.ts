@@ -2,11 +2,11 @@
  * Histories as text, a transaction a line: `0-3 p1 x+1 y=[1 2] aborted`. First when it was invoked
  * and returned, then its process; without them, all are at once and each is a process of its own.
  */
-import { must } from '../../../../src/runtime/base/index.js';
+import { must } from '../../../../src/runtime/base/index.ts';
 import type {
   ListStep,
   RecordedTransaction,
-} from '../../../../src/tools/checker/isolation/transactions.js';
+} from '../../../../src/tools/checker/isolation/transactions.ts';
 
 const line = /^(?:(\d+)(?:-(\d+))? )?(?:p(\d+) )?(.*?)(?: (aborted|unknown))?$/;
 

@@ -5,17 +5,17 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
-import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
-import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.js';
+import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.ts';
+import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.ts';
 import type {
   KeyValueInput,
   KeyValueOperation,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { testSeed as seed } from '../../../fixtures/test-seed.js';
-import { isLinearizableByDefinition } from './brute-force.js';
-import { assertExplains } from './replay.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
+import { testSeed as seed } from '../../../fixtures/test-seed.ts';
+import { isLinearizableByDefinition } from './brute-force.ts';
+import { assertExplains } from './replay.ts';
 
 interface Done {
   readonly input: KeyValueInput;

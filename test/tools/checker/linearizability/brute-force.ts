@@ -2,12 +2,12 @@
  * The definition itself, for tiny histories: every order of the answered operations and of any
  * of the open ones is tried, one real-time rule and a plain store decide.
  */
-import type { RecordedOperation } from '../../../../src/tools/checker/linearizability/history.js';
+import type { RecordedOperation } from '../../../../src/tools/checker/linearizability/history.ts';
 import type {
   KeyValueInput,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { PlainStore } from './plain-store.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
+import { PlainStore } from './plain-store.ts';
 
 type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 

@@ -1,16 +1,16 @@
 /** Verdicts: what they contain, and that a limit gives neither a pass nor an accusation. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
-import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
-import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
+import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.ts';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/history.ts';
 import type {
   KeyValueInput,
   KeyValueOperation,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { mustBeLinearizable } from '../verdicts.js';
-import { RandomHistory } from './random-history.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
+import { mustBeLinearizable } from '../verdicts.ts';
+import { RandomHistory } from './random-history.ts';
 
 /** `output` absent: never answered. */
 function operation(

@@ -7,16 +7,16 @@
  * A compare-and-set that did not find its value is a `fail` whose error is `mismatch`. Elsewhere
  * such an operation is left out; here it is read back as the answer that it was.
  */
-import { assert, must } from '../../../../src/runtime/base/index.js';
+import { assert, must } from '../../../../src/runtime/base/index.ts';
 import type {
   History,
   HistoryEvent,
-} from '../../../../src/tools/checker/linearizability/history.js';
+} from '../../../../src/tools/checker/linearizability/history.ts';
 import type {
   KeyValue,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
 
 /** A register with compare-and-set; its value is nil or an integer. */
 type RegisterValue = number | null;

@@ -1,17 +1,17 @@
 /** Recording, joining, merging and writing out histories. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom } from '../../../../src/runtime/io/index.js';
+import { seededRandom } from '../../../../src/runtime/io/index.ts';
 import {
   type HistoryEvent,
   mergedOperationsOf,
   operationsOf,
-} from '../../../../src/tools/checker/linearizability/history.js';
-import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.js';
+} from '../../../../src/tools/checker/linearizability/history.ts';
+import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.ts';
 import type {
   KeyValueInput,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
 import {
   type HistoryCodec,
   historyFromLines,
@@ -20,8 +20,8 @@ import {
   type RegisterInput,
   type RegisterOutput,
   registerCodec,
-} from './history-file.js';
-import { RandomHistory } from './random-history.js';
+} from './history-file.ts';
+import { RandomHistory } from './random-history.ts';
 
 function recorder(times: Iterator<number>): HistoryRecorder<RegisterInput, RegisterOutput> {
   return new HistoryRecorder(() => times.next().value ?? Number.NaN);

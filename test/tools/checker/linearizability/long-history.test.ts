@@ -1,12 +1,12 @@
 /** Long histories are checked in the time that their length asks for, and the rate is printed. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeClock, seededRandom } from '../../../../src/runtime/io/index.js';
-import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
-import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
-import type { KeyValueOperation } from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { type HistoryShape, RandomHistory } from './random-history.js';
-import { assertExplains } from './replay.js';
+import { nodeClock, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.ts';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/history.ts';
+import type { KeyValueOperation } from '../../../../src/tools/checker/linearizability/key-value-model.ts';
+import { type HistoryShape, RandomHistory } from './random-history.ts';
+import { assertExplains } from './replay.ts';
 
 const clock = nodeClock();
 

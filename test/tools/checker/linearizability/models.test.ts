@@ -1,7 +1,7 @@
 /** Checks the answers that the model of the store accepts. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.js';
+import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.ts';
 import {
   describe,
   isObservation,
@@ -10,7 +10,7 @@ import {
   type KeyValueOutput,
   refused,
   step,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
 
 const open = { kind: 'open' } as const;
 const told = <Output>(output: Output): OperationOutcome<Output> => ({ kind: 'answered', output });

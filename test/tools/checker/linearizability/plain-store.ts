@@ -6,7 +6,7 @@ import type {
   KeyValue,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
 
 export class PlainStore {
   readonly #values: Map<string, string>;

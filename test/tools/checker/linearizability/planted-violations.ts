@@ -4,17 +4,17 @@
  * that the answer is impossible: values are written once, so a value names its write.
  */
 
-import type { RandomStream } from '../../../../src/runtime/io/index.js';
+import type { RandomStream } from '../../../../src/runtime/io/index.ts';
 import {
   operationsOf,
   type RecordedOperation,
-} from '../../../../src/tools/checker/linearizability/history.js';
+} from '../../../../src/tools/checker/linearizability/history.ts';
 import type {
   KeyValue,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import type { KeyValueEvent } from './random-history.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
+import type { KeyValueEvent } from './random-history.ts';
 
 type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 type Events = readonly KeyValueEvent[];

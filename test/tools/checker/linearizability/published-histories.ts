@@ -5,20 +5,20 @@
  *   INFO  jepsen.util - 3  :invoke  :cas  [1 4]
  *   {:process 4, :type :ok, :f :get, :key "1", :value "x 4 0 y"}
  */
-import { assert, must } from '../../../../src/runtime/base/index.js';
+import { assert, must } from '../../../../src/runtime/base/index.ts';
 import {
   checkLinearizability,
   type LinearizabilityVerdict,
-} from '../../../../src/tools/checker/linearizability/check.js';
+} from '../../../../src/tools/checker/linearizability/check.ts';
 import {
   type HistoryEvent,
   operationsOf,
-} from '../../../../src/tools/checker/linearizability/history.js';
+} from '../../../../src/tools/checker/linearizability/history.ts';
 import type {
   KeyValue,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
 
 /** Files below `etcd/` are register logs, all others EDN. */
 export function checkPublished(file: string, text: string): LinearizabilityVerdict {

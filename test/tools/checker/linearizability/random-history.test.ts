@@ -5,14 +5,14 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
-import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
-import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
-import { testSeed as seed } from '../../../fixtures/test-seed.js';
-import { mustBeLinearizable } from '../verdicts.js';
-import { plants } from './planted-violations.js';
-import { type HistoryShape, RandomHistory } from './random-history.js';
-import { assertExplains } from './replay.js';
+import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.ts';
+import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.ts';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/history.ts';
+import { testSeed as seed } from '../../../fixtures/test-seed.ts';
+import { mustBeLinearizable } from '../verdicts.ts';
+import { plants } from './planted-violations.ts';
+import { type HistoryShape, RandomHistory } from './random-history.ts';
+import { assertExplains } from './replay.ts';
 
 const random = seededRandom(seed);
 

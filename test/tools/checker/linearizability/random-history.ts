@@ -4,15 +4,15 @@
  * Some clients never hear of it, and then it takes effect at any later time, or never.
  */
 
-import type { RandomStream } from '../../../../src/runtime/io/index.js';
-import type { HistoryEvent } from '../../../../src/tools/checker/linearizability/history.js';
-import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.js';
+import type { RandomStream } from '../../../../src/runtime/io/index.ts';
+import type { HistoryEvent } from '../../../../src/tools/checker/linearizability/history.ts';
+import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.ts';
 import type {
   KeyValue,
   KeyValueInput,
   KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { PlainStore } from './plain-store.js';
+} from '../../../../src/tools/checker/linearizability/key-value-model.ts';
+import { PlainStore } from './plain-store.ts';
 
 export type KeyValueEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
 

@@ -1,7 +1,7 @@
 /** Proves the orders of the keys: they are complete, keep real time, and a plain store agrees. */
-import { assert } from '../../../../src/runtime/base/index.js';
-import type { KeyValueOperation } from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { PlainStore } from './plain-store.js';
+import { assert } from '../../../../src/runtime/base/index.ts';
+import type { KeyValueOperation } from '../../../../src/tools/checker/linearizability/key-value-model.ts';
+import { PlainStore } from './plain-store.ts';
 
 export function assertExplains(
   orders: readonly (readonly KeyValueOperation[])[],

@@ -3,16 +3,16 @@
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open } from '../../../../src/index.js';
-import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
-import { plant } from '../../../cluster/member/compare/planted-records.js';
-import { testKernel } from '../../../fixtures/addon.js';
-import { hasRepairedState } from '../../../fixtures/state-repairs.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { patient } from '../../../promises/access.js';
-import { until } from '../../../promises/trial.js';
-import { NodeWorld } from '../../../worlds/nodes.js';
-import { runCli } from '../spawn-cli.js';
+import { connect, open } from '../../../../src/index.ts';
+import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.ts';
+import { plant } from '../../../cluster/member/compare/planted-records.ts';
+import { testKernel } from '../../../fixtures/addon.ts';
+import { hasRepairedState } from '../../../fixtures/state-repairs.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { patient } from '../../../promises/access.ts';
+import { until } from '../../../promises/trial.ts';
+import { NodeWorld } from '../../../worlds/nodes.ts';
+import { runCli } from '../spawn-cli.ts';
 
 const engine = { segmentBytes: 8 << 20, computeThreads: 1 };
 const cwd = temporaryFolder();

@@ -7,19 +7,19 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { observeCluster } from '../../../../src/api/client/index.js';
-import { metadataService, RpcServer, shardingService } from '../../../../src/network/rpc/index.js';
-import { noGuard, ServedNode } from '../../../../src/network/session/index.js';
+import { observeCluster } from '../../../../src/api/client/index.ts';
+import { metadataService, RpcServer, shardingService } from '../../../../src/network/rpc/index.ts';
+import { noGuard, ServedNode } from '../../../../src/network/session/index.ts';
 import {
   type ClusterChange,
   type NodeRecord,
   SlotMap,
-} from '../../../../src/protocols/metadata/index.js';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { mapHandlers } from '../../../network/rpc/rpc-fixture.js';
-import { Machine } from '../in-process.js';
+} from '../../../../src/protocols/metadata/index.ts';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { mapHandlers } from '../../../network/rpc/rpc-fixture.ts';
+import { Machine } from '../in-process.ts';
 
 const release = keepProcessAlive();
 const clusterId = 'ab'.repeat(16);

@@ -2,15 +2,15 @@
 // real-time: nodes on real disks and sockets
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ShardTerritory } from '../../../../src/cluster/replica/shard/shard-territory.js';
-import { connect, type Themis } from '../../../../src/index.js';
-import { Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive, nodeTimers, type Timers } from '../../../../src/runtime/io/index.js';
-import { pollMs } from '../../../../src/tools/cli/cluster/await-change.js';
-import { lineMs } from '../../../../src/tools/cli/text/progress.js';
-import { patient } from '../../../promises/access.js';
-import { NodeWorld } from '../../../worlds/nodes.js';
-import { Machine } from '../in-process.js';
+import { ShardTerritory } from '../../../../src/cluster/replica/shard/shard-territory.ts';
+import { connect, type Themis } from '../../../../src/index.ts';
+import { Deferred, MiB, must } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive, nodeTimers, type Timers } from '../../../../src/runtime/io/index.ts';
+import { pollMs } from '../../../../src/tools/cli/cluster/await-change.ts';
+import { lineMs } from '../../../../src/tools/cli/text/progress.ts';
+import { patient } from '../../../promises/access.ts';
+import { NodeWorld } from '../../../worlds/nodes.ts';
+import { Machine } from '../in-process.ts';
 
 const release = keepProcessAlive();
 const engine = { computeThreads: 1, segmentBytes: MiB, ...patient };

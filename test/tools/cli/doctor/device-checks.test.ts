@@ -1,15 +1,15 @@
 /** The doctor's look at devices, over memory. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { checkDevices } from '../../../../src/tools/cli/doctor/device-checks.js';
-import type { MemoryFileSystem } from '../../../doubles/index.js';
+import { checkDevices } from '../../../../src/tools/cli/doctor/device-checks.ts';
+import type { MemoryFileSystem } from '../../../doubles/index.ts';
 import {
   append,
   directory,
   disk,
   kernel,
   openSet,
-} from '../../../storage/device/device-fixture.js';
+} from '../../../storage/device/device-fixture.ts';
 
 async function filled(): Promise<MemoryFileSystem> {
   const fs = disk();

@@ -1,14 +1,14 @@
 /** What is said of a disk. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FileSystem } from '../../../../src/runtime/io/index.js';
+import type { FileSystem } from '../../../../src/runtime/io/index.ts';
 import {
   fileSystemFinding,
   mountedKind,
   spaceFinding,
   syncFinding,
-} from '../../../../src/tools/cli/doctor/disk.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
+} from '../../../../src/tools/cli/doctor/disk.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
 
 const mounts = [
   'overlay / overlay rw 0 0',

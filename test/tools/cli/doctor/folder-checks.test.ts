@@ -3,10 +3,10 @@ import { readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect, open, startNode } from '../../../../src/index.js';
-import type { Finding } from '../../../../src/tools/cli/doctor/finding.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { runCli } from '../spawn-cli.js';
+import { connect, open, startNode } from '../../../../src/index.ts';
+import type { Finding } from '../../../../src/tools/cli/doctor/finding.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { runCli } from '../spawn-cli.ts';
 
 test('a store that is open is asked instead', async () => {
   const cwd = temporaryFolder();

@@ -6,7 +6,7 @@ import {
   platformFinding,
   processorFinding,
   threadPoolFinding,
-} from '../../../../src/tools/cli/doctor/machine.js';
+} from '../../../../src/tools/cli/doctor/machine.ts';
 
 test('platform, processors, memory', () => {
   assert.is(platformFinding('linux', 'x64').verdict, 'OK');

@@ -3,11 +3,11 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Finding, fail, good, warn } from '../../../../src/tools/cli/doctor/finding.js';
-import { report } from '../../../../src/tools/cli/doctor/run.js';
-import { createStyle } from '../../../../src/tools/cli/text/style.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { runCli } from '../spawn-cli.js';
+import { type Finding, fail, good, warn } from '../../../../src/tools/cli/doctor/finding.ts';
+import { report } from '../../../../src/tools/cli/doctor/run.ts';
+import { createStyle } from '../../../../src/tools/cli/text/style.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { runCli } from '../spawn-cli.ts';
 
 test('one line a finding, advice below it, the totals at the end', () => {
   const findings = [

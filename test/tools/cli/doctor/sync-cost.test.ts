@@ -1,17 +1,17 @@
 /** What a sync costs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
 import {
   type Clock,
   type FileSystem,
   nodeClock,
   nodeFileSystem,
-} from '../../../../src/runtime/io/index.js';
-import type { CommandContext } from '../../../../src/tools/cli/common/command.js';
-import { measureSyncs } from '../../../../src/tools/cli/doctor/sync-cost.js';
-import { ManualClock, MemoryFileSystem } from '../../../doubles/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+} from '../../../../src/runtime/io/index.ts';
+import type { CommandContext } from '../../../../src/tools/cli/common/command.ts';
+import { measureSyncs } from '../../../../src/tools/cli/doctor/sync-cost.ts';
+import { ManualClock, MemoryFileSystem } from '../../../doubles/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 
 function measured(fileSystem: FileSystem, clock: Clock, folder: string, isAborted = false) {
   const signal = isAborted ? AbortSignal.abort() : new AbortController().signal;

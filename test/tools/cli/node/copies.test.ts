@@ -4,14 +4,14 @@ import { cpSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { startNode } from '../../../../src/index.js';
-import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
-import { ArchiveNote } from '../../../../src/store/core/index.js';
-import { keepSettings, refuseCopyBeside } from '../../../../src/tools/cli/node/last-settings.js';
-import { freeAddresses } from '../../../api/server/free-ports.js';
-import { hasCode } from '../../../fixtures/failures.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { runCli } from '../spawn-cli.js';
+import { startNode } from '../../../../src/index.ts';
+import { nodeFileSystem } from '../../../../src/runtime/io/index.ts';
+import { ArchiveNote } from '../../../../src/store/core/index.ts';
+import { keepSettings, refuseCopyBeside } from '../../../../src/tools/cli/node/last-settings.ts';
+import { freeAddresses } from '../../../api/server/free-ports.ts';
+import { hasCode } from '../../../fixtures/failures.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { runCli } from '../spawn-cli.ts';
 
 test('a copy gets another address only once it is recovered, or its original is gone', async () => {
   const root = temporaryFolder();

@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GiB } from '../../../../src/runtime/base/index.js';
-import { heapFlags } from '../../../../src/tools/cli/node/heap-flags.js';
+import { GiB } from '../../../../src/runtime/base/index.ts';
+import { heapFlags } from '../../../../src/tools/cli/node/heap-flags.ts';
 
 test('a small container keeps its heaps small, and the flags of the operator stay', () => {
   const serial = '--no-parallel-scavenge';

@@ -6,8 +6,8 @@ import type {
   NodeOptions,
   NodePhase,
   RunningNode,
-} from '../../../../src/cluster/member/index.js';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
+} from '../../../../src/cluster/member/index.ts';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
 
 export class PlayedNode implements RunningNode {
   readonly address = '127.0.0.1:7101';

@@ -8,11 +8,11 @@ import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../../src/runtime/base/index.js';
-import { identityName } from '../../../../src/storage/device/device-identity.js';
-import { freeAddresses } from '../../../api/server/free-ports.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { finished, runCli, startCli } from '../spawn-cli.js';
+import { must } from '../../../../src/runtime/base/index.ts';
+import { identityName } from '../../../../src/storage/device/device-identity.ts';
+import { freeAddresses } from '../../../api/server/free-ports.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { finished, runCli, startCli } from '../spawn-cli.ts';
 
 const cwd = temporaryFolder();
 const running = new Set<ChildProcess>();

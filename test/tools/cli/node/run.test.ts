@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../../src/runtime/base/index.js';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { Machine, type Outcome, type RunOptions } from '../in-process.js';
-import { PlayedNode } from './played-node.js';
+import { ThemisError } from '../../../../src/runtime/base/index.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { Machine, type Outcome, type RunOptions } from '../in-process.ts';
+import { PlayedNode } from './played-node.ts';
 
 const release = keepProcessAlive();
 const first = ['node', '--dir', 'd', '--insecure', '--listen', '127.0.0.1:7101'];

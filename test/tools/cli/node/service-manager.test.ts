@@ -3,10 +3,10 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keepProcessAlive } from '../../../../src/runtime/io/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { Machine } from '../in-process.js';
-import { PlayedNode } from './played-node.js';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
+import { Machine } from '../in-process.ts';
+import { PlayedNode } from './played-node.ts';
 
 const release = keepProcessAlive();
 const words = ['node', '--dir', 'd', '--insecure'];

@@ -2,9 +2,9 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { byteSpan } from '../../../../src/tools/cli/object/byte-range.js';
-import * as fc from '../../../fixtures/properties.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { byteSpan } from '../../../../src/tools/cli/object/byte-range.ts';
+import * as fc from '../../../fixtures/properties.ts';
 
 test('both ends count, and what is behind the end is cut', () => {
   const cases: [string, number, [number, number]][] = [

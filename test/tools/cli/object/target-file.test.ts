@@ -1,10 +1,10 @@
 /** Files that get their name when they are whole. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
-import { openTarget } from '../../../../src/tools/cli/object/target-file.js';
-import { MemoryFileSystem } from '../../../doubles/index.js';
+import { codeOf } from '../../../../src/runtime/base/index.ts';
+import { nodeFileSystem } from '../../../../src/runtime/io/index.ts';
+import { openTarget } from '../../../../src/tools/cli/object/target-file.ts';
+import { MemoryFileSystem } from '../../../doubles/index.ts';
 
 function contents(files: MemoryFileSystem): string {
   return Buffer.from(files.bytesOf('/out')).toString();

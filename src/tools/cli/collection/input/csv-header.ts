@@ -1,16 +1,16 @@
 /** The header of CSV is the first row that names all fields of the key. It decides the delimiter. */
 import { CsvError, parse } from 'csv-parse/sync';
-import { usageError } from '../../../../runtime/base/index.js';
-import { utf8Text } from '../../backup/text-lines.js';
+import { usageError } from '../../../../runtime/base/index.ts';
+import { utf8Text } from '../../backup/text-lines.ts';
 import {
   anyLineBreak,
   type CsvDialect,
   hasQuotes,
   parserOptions,
   type Quoting,
-} from './csv-rows.js';
-import { expiryColumn, fieldOfColumn } from './sheet-cells.js';
-import { charsetAdvice } from './utf8-input.js';
+} from './csv-rows.ts';
+import { expiryColumn, fieldOfColumn } from './sheet-cells.ts';
+import { charsetAdvice } from './utf8-input.ts';
 
 export interface CsvHeader {
   readonly dialect: CsvDialect;

@@ -6,9 +6,9 @@
  * text of a cell.
  */
 import { CsvError, type InfoField, type Options, parse } from 'csv-parse';
-import { usageError } from '../../../../runtime/base/index.js';
-import { parsedChunks } from '../../common/parsed-chunks.js';
-import { type InputChunks, recordTextBytesMax } from './utf8-input.js';
+import { usageError } from '../../../../runtime/base/index.ts';
+import { parsedChunks } from '../../common/parsed-chunks.ts';
+import { type InputChunks, recordTextBytesMax } from './utf8-input.ts';
 
 /**
  * `double` is RFC 4180, and `escaped` the same with `\"` for a quote, as Spark writes it.

@@ -5,9 +5,9 @@
  * several lines that a stray quote may have joined, and at a row of another length, which a line
  * break may have cut from its neighbour.
  */
-import { usageError } from '../../../../runtime/base/index.js';
-import type { Settings } from '../../common/settings.js';
-import { type CsvHeader, decodedCell, findHeader } from './csv-header.js';
+import { usageError } from '../../../../runtime/base/index.ts';
+import type { Settings } from '../../common/settings.ts';
+import { type CsvHeader, decodedCell, findHeader } from './csv-header.ts';
 import {
   anyLineBreak,
   type CsvRow,
@@ -17,11 +17,11 @@ import {
   joinedFiles,
   plainQuotesAdvice,
   type Quoting,
-} from './csv-rows.js';
-import { type Doubt, type FieldTypes, type ImportedFields, isTextType } from './field-types.js';
-import { isNullWord, nullAdvice } from './null-words.js';
-import { expiryColumn, textOfCell, valueOfCell } from './sheet-cells.js';
-import type { PeekedInput } from './utf8-input.js';
+} from './csv-rows.ts';
+import { type Doubt, type FieldTypes, type ImportedFields, isTextType } from './field-types.ts';
+import { isNullWord, nullAdvice } from './null-words.ts';
+import { expiryColumn, textOfCell, valueOfCell } from './sheet-cells.ts';
+import type { PeekedInput } from './utf8-input.ts';
 
 interface CsvReading {
   readonly key: readonly string[];

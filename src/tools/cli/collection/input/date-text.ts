@@ -1,5 +1,5 @@
 /** Dates as spreadsheets and databases write them. The result never depends on this machine. */
-import { usageError } from '../../../../runtime/base/index.js';
+import { usageError } from '../../../../runtime/base/index.ts';
 
 export interface DateStyle {
   /** `dmy` or `mdy`, for dates that end with the year. */

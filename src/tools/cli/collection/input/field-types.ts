@@ -1,13 +1,13 @@
 /** Converts text to the types that the user names. It refuses a text that has two readings. */
 import { isDeepStrictEqual } from 'node:util';
-import { mapElements, mapField } from '../../../../modules/collection/index.js';
-import { isBytes, isThemisError, usageError } from '../../../../runtime/base/index.js';
-import type { Settings } from '../../common/settings.js';
-import type { CsvDialect } from './csv-rows.js';
-import { checkedZone, type DateStyle, parseDate } from './date-text.js';
-import { parseJson, parsePlainJson } from './json-record.js';
-import { isNullWord, nullAdvice } from './null-words.js';
-import { isWhole, keepsDigits } from './number-digits.js';
+import { mapElements, mapField } from '../../../../modules/collection/index.ts';
+import { isBytes, isThemisError, usageError } from '../../../../runtime/base/index.ts';
+import type { Settings } from '../../common/settings.ts';
+import type { CsvDialect } from './csv-rows.ts';
+import { checkedZone, type DateStyle, parseDate } from './date-text.ts';
+import { parseJson, parsePlainJson } from './json-record.ts';
+import { isNullWord, nullAdvice } from './null-words.ts';
+import { isWhole, keepsDigits } from './number-digits.ts';
 
 export type ImportedFields = Readonly<Record<string, unknown>>;
 

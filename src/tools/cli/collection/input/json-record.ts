@@ -1,8 +1,8 @@
 /** Parses a record from tagged JSON, or from MongoDB's Extended JSON of versions 1 and 2. */
-import type { ExportedDefinition } from '../../../../modules/collection/index.js';
-import { fromTagged, messageOf, toTagged, usageError } from '../../../../runtime/base/index.js';
-import { belowMilliseconds } from './date-text.js';
-import { isShortest, isWhole, keepsDigits } from './number-digits.js';
+import type { ExportedDefinition } from '../../../../modules/collection/index.ts';
+import { fromTagged, messageOf, toTagged, usageError } from '../../../../runtime/base/index.ts';
+import { belowMilliseconds } from './date-text.ts';
+import { isShortest, isWhole, keepsDigits } from './number-digits.ts';
 
 type JsonObject = Readonly<Record<string, unknown>>;
 /** Null is a step into an array. */

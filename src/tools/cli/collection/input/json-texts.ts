@@ -3,10 +3,10 @@
  * syntax and locates each record. `JSON.parse` reads the record's text, which has all its digits.
  */
 import { JSONParser, type ParsedTokenInfo, TokenType } from '@streamparser/json';
-import { latin1, messageOf } from '../../../../runtime/base/index.js';
-import { type TextLine, textLine } from '../../backup/text-lines.js';
-import { depthMax } from './json-record.js';
-import { charsetAdvice, type InputChunks, recordTextBytesMax } from './utf8-input.js';
+import { latin1, messageOf } from '../../../../runtime/base/index.ts';
+import { type TextLine, textLine } from '../../backup/text-lines.ts';
+import { depthMax } from './json-record.ts';
+import { charsetAdvice, type InputChunks, recordTextBytesMax } from './utf8-input.ts';
 
 /** Yields each record with the number of its first line. Broken syntax ends the series. */
 export async function* jsonTexts(chunks: InputChunks): AsyncGenerator<TextLine> {

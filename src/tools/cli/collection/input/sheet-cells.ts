@@ -6,8 +6,8 @@
  *   2030-01-01T00:00:00.000Z      a date
  *   7   true   null   [1,2]       any other value, as tagged JSON
  */
-import { parseIsoDate, toTagged, usageError } from '../../../../runtime/base/index.js';
-import { parseJson } from './json-record.js';
+import { parseIsoDate, toTagged, usageError } from '../../../../runtime/base/index.ts';
+import { parseJson } from './json-record.ts';
 
 /** The last column, which marks an export. A field of this name gets an apostrophe. */
 export const expiryColumn = '$expiresMs';

@@ -1,5 +1,5 @@
 /** The input of an import as UTF-8, and a look at its beginning. */
-import { KiB, MiB, usageError } from '../../../../runtime/base/index.js';
+import { KiB, MiB, usageError } from '../../../../runtime/base/index.ts';
 
 /** Can be iterated once. A chunk is valid until the next one is requested. */
 export type InputChunks = AsyncIterable<Uint8Array>;

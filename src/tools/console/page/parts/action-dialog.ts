@@ -1,9 +1,9 @@
 /** The dialog that shows the plan of an action, and runs it only when that is confirmed. */
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ActionPlan, ConsoleAction, ConsoleFailure } from '../../model.js';
-import { type ApiResult, call, refreshViews } from './api.js';
-import { el, type Markup } from './elements.js';
+import type { ActionPlan, ConsoleAction, ConsoleFailure } from '../../model.ts';
+import { type ApiResult, call, refreshViews } from './api.ts';
+import { el, type Markup } from './elements.ts';
 
 const proposeEvent = 'themis-propose';
 

@@ -1,6 +1,6 @@
 /** Calls of the console's server, and views that follow its data. */
 import { useEffect, useState } from 'preact/hooks';
-import type { ConsoleFailure, ConsoleViews } from '../../model.js';
+import type { ConsoleFailure, ConsoleViews } from '../../model.ts';
 
 export type ApiResult<T> =
   | { readonly value: T; readonly failure: null }

@@ -1,11 +1,11 @@
 /** The parts that the browsers of collections, queues and keys share. */
 import { h, type VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { CutList, CutText, SublevelRow } from '../../model.js';
-import { addressOf, go, type ViewQuery } from './address.js';
-import { refreshViews, useView } from './api.js';
-import type { ViewProps } from './cluster-parts.js';
-import { el, empty, field, form, link, loaded, type Markup, panel, table } from './elements.js';
+import type { CutList, CutText, SublevelRow } from '../../model.ts';
+import { addressOf, go, type ViewQuery } from './address.ts';
+import { refreshViews, useView } from './api.ts';
+import type { ViewProps } from './cluster-parts.ts';
+import { el, empty, field, form, link, loaded, type Markup, panel, table } from './elements.ts';
 
 /** Data is read again at each click, so it need not be polled often. */
 export const rereadMs = 60_000;

@@ -1,16 +1,16 @@
 /** Nodes, replicas, activities and events, as several views show them. */
 import type { VNode } from 'preact';
-import type { ThemisEvent } from '../../../../runtime/base/index.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.ts';
 import type {
   Activity,
   GroupHealth,
   Health,
   NodeHealth,
-} from '../../../../store/contract/index.js';
-import type { ConsoleAbout } from '../../model.js';
-import type { ViewQuery } from './address.js';
-import { badge, el, type Markup, meter, panel, type Tone, table } from './elements.js';
-import { moment, percent } from './format.js';
+} from '../../../../store/contract/index.ts';
+import type { ConsoleAbout } from '../../model.ts';
+import type { ViewQuery } from './address.ts';
+import { badge, el, type Markup, meter, panel, type Tone, table } from './elements.ts';
+import { moment, percent } from './format.ts';
 
 export interface ViewProps {
   readonly about: ConsoleAbout;

@@ -7,8 +7,8 @@ import {
   type JSX,
   type VNode,
 } from 'preact';
-import type { LiveView } from './api.js';
-import { moment } from './format.js';
+import type { LiveView } from './api.ts';
+import { moment } from './format.ts';
 
 export type Markup = JSX.Element | string | number | null | undefined | false | readonly Markup[];
 export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'quiet' | 'plain';

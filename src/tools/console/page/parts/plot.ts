@@ -2,10 +2,10 @@
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import type { ThemisEvent } from '../../../../runtime/base/index.js';
-import type { UsageHistory, UsagePoint } from '../../../../runtime/slo/index.js';
-import { el } from './elements.js';
-import { amount, moment } from './format.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.ts';
+import type { UsageHistory, UsagePoint } from '../../../../runtime/slo/index.ts';
+import { el } from './elements.ts';
+import { amount, moment } from './format.ts';
 
 export interface PlotLine {
   readonly label: string;

@@ -1,8 +1,8 @@
 /** The continuous archive, and backups on demand. */
 import type { VNode } from 'preact';
-import type { ConsoleViews } from '../../model.js';
-import { propose } from '../parts/action-dialog.js';
-import { useView } from '../parts/api.js';
+import type { ConsoleViews } from '../../model.ts';
+import { propose } from '../parts/action-dialog.ts';
+import { useView } from '../parts/api.ts';
 import {
   badge,
   el,
@@ -13,8 +13,8 @@ import {
   type Markup,
   pairs,
   panel,
-} from '../parts/elements.js';
-import { duration, moment } from '../parts/format.js';
+} from '../parts/elements.ts';
+import { duration, moment } from '../parts/format.ts';
 
 const archiveTones = {
   starting: 'info',

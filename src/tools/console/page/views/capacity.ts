@@ -1,9 +1,9 @@
 /** Capacity: growth, the days until each limit, and the nodes that a stated load needs. */
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { CapacityReport } from '../../../../runtime/slo/index.js';
-import { counted } from '../../phrases.js';
-import { useView } from '../parts/api.js';
+import type { CapacityReport } from '../../../../runtime/slo/index.ts';
+import { counted } from '../../phrases.ts';
+import { useView } from '../parts/api.ts';
 import {
   badge,
   el,
@@ -16,8 +16,8 @@ import {
   meter,
   panel,
   table,
-} from '../parts/elements.js';
-import { amount, byteSize, duration, percent } from '../parts/format.js';
+} from '../parts/elements.ts';
+import { amount, byteSize, duration, percent } from '../parts/format.ts';
 
 type MeasuredNode = CapacityReport['nodes'][number];
 

@@ -8,10 +8,10 @@ import type {
   RecordField,
   RecordRow,
   RecordTable,
-} from '../../model.js';
-import { searchLabels } from '../../phrases.js';
-import { addressOf, type ViewQuery } from '../parts/address.js';
-import { refreshViews, useView } from '../parts/api.js';
+} from '../../model.ts';
+import { searchLabels } from '../../phrases.ts';
+import { addressOf, type ViewQuery } from '../parts/address.ts';
+import { refreshViews, useView } from '../parts/api.ts';
 import {
   applicationOf,
   cutNote,
@@ -22,8 +22,8 @@ import {
   searchForm,
   textField,
   usePages,
-} from '../parts/browser-parts.js';
-import type { ViewProps } from '../parts/cluster-parts.js';
+} from '../parts/browser-parts.ts';
+import type { ViewProps } from '../parts/cluster-parts.ts';
 import {
   badge,
   el,
@@ -36,8 +36,8 @@ import {
   panel,
   type TableColumn,
   table,
-} from '../parts/elements.js';
-import { moment } from '../parts/format.js';
+} from '../parts/elements.ts';
+import { moment } from '../parts/format.ts';
 
 const view = 'collections';
 const recordEveryMs = 3_000;

@@ -1,11 +1,11 @@
 /** The store's recent events, and the actions of this console. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ThemisEvent } from '../../../../runtime/base/index.js';
-import { useView } from '../parts/api.js';
-import { eventTable } from '../parts/cluster-parts.js';
-import { badge, choice, el, empty, jobTones, loaded, panel, table } from '../parts/elements.js';
-import { moment } from '../parts/format.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.ts';
+import { useView } from '../parts/api.ts';
+import { eventTable } from '../parts/cluster-parts.ts';
+import { badge, choice, el, empty, jobTones, loaded, panel, table } from '../parts/elements.ts';
+import { moment } from '../parts/format.ts';
 
 export function EventsView(): VNode {
   const events = useView('events', 2_500);

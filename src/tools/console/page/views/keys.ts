@@ -1,7 +1,7 @@
 /** The key browser: pages of keys by prefix, and one value. It changes nothing. */
 import { h, type VNode } from 'preact';
-import type { KeyDetail, KeyPage } from '../../model.js';
-import { useView } from '../parts/api.js';
+import type { KeyDetail, KeyPage } from '../../model.ts';
+import { useView } from '../parts/api.ts';
 import {
   rereadMs,
   rowButton,
@@ -9,10 +9,10 @@ import {
   textField,
   usePages,
   valueText,
-} from '../parts/browser-parts.js';
-import type { ViewProps } from '../parts/cluster-parts.js';
-import { el, empty, loaded, type Markup, pairs, panel, table } from '../parts/elements.js';
-import { byteSize, moment } from '../parts/format.js';
+} from '../parts/browser-parts.ts';
+import type { ViewProps } from '../parts/cluster-parts.ts';
+import { el, empty, loaded, type Markup, pairs, panel, table } from '../parts/elements.ts';
+import { byteSize, moment } from '../parts/format.ts';
 
 export function KeysView({ about, settings }: ViewProps): VNode {
   const { prefix = about.confinedTo?.[0]?.prefix ?? '', key: chosen } = settings;

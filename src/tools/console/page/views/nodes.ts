@@ -1,9 +1,9 @@
 /** Nodes by zone, with their replicas and the actions on them. */
 import type { VNode } from 'preact';
-import type { NodeHealth } from '../../../../store/contract/index.js';
-import { counted } from '../../phrases.js';
-import { actionButton } from '../parts/action-dialog.js';
-import { useView } from '../parts/api.js';
+import type { NodeHealth } from '../../../../store/contract/index.ts';
+import { counted } from '../../phrases.ts';
+import { actionButton } from '../parts/action-dialog.ts';
+import { useView } from '../parts/api.ts';
 import {
   activityPanel,
   chipLegend,
@@ -11,7 +11,7 @@ import {
   replicasOfNode,
   type ViewProps,
   zonesOf,
-} from '../parts/cluster-parts.js';
+} from '../parts/cluster-parts.ts';
 import {
   badge,
   el,
@@ -20,9 +20,9 @@ import {
   panel,
   type TableColumn,
   table,
-} from '../parts/elements.js';
-import { percent } from '../parts/format.js';
-import { diskMeter } from './capacity.js';
+} from '../parts/elements.ts';
+import { percent } from '../parts/format.ts';
+import { diskMeter } from './capacity.ts';
 
 export function NodesView({ health, about }: ViewProps): VNode {
   const measured = useView('capacity', 30_000).value?.nodes ?? [];

@@ -1,9 +1,9 @@
 /** Objectives: error budgets, burn rates, and each shard's part in them. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { SloReport } from '../../../../runtime/slo/index.js';
-import { counted } from '../../phrases.js';
-import { useView } from '../parts/api.js';
+import type { SloReport } from '../../../../runtime/slo/index.ts';
+import { counted } from '../../phrases.ts';
+import { useView } from '../parts/api.ts';
 import {
   badge,
   choice,
@@ -14,8 +14,8 @@ import {
   meter,
   panel,
   table,
-} from '../parts/elements.js';
-import { amount, duration, percent, shardName } from '../parts/format.js';
+} from '../parts/elements.ts';
+import { amount, duration, percent, shardName } from '../parts/format.ts';
 
 const windows = Object.entries({
   Configured: '',

@@ -1,10 +1,10 @@
 /** The first view: load, plots, nodes by zone, budgets, hot shards and the newest events. */
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ThemisEvent } from '../../../../runtime/base/index.js';
-import type { CapacityReport, SloReport, UsageHistory } from '../../../../runtime/slo/index.js';
-import type { ApplicationHealth, Health, NodeHealth } from '../../../../store/contract/index.js';
-import { useView } from '../parts/api.js';
+import type { ThemisEvent } from '../../../../runtime/base/index.ts';
+import type { CapacityReport, SloReport, UsageHistory } from '../../../../runtime/slo/index.ts';
+import type { ApplicationHealth, Health, NodeHealth } from '../../../../store/contract/index.ts';
+import { useView } from '../parts/api.ts';
 import {
   activityPanel,
   chipLegend,
@@ -13,7 +13,7 @@ import {
   replicasOfNode,
   type ViewProps,
   zonesOf,
-} from '../parts/cluster-parts.js';
+} from '../parts/cluster-parts.ts';
 import {
   badge,
   choice,
@@ -27,10 +27,10 @@ import {
   meter,
   panel,
   table,
-} from '../parts/elements.js';
-import { amount, byteSize, duration, moment, percent, shardName } from '../parts/format.js';
-import { Plot, type PlotProps, spans } from '../parts/plot.js';
-import { budgetMeter, budgetsOf } from './objectives.js';
+} from '../parts/elements.ts';
+import { amount, byteSize, duration, moment, percent, shardName } from '../parts/format.ts';
+import { Plot, type PlotProps, spans } from '../parts/plot.ts';
+import { budgetMeter, budgetsOf } from './objectives.ts';
 
 const rowsShown = 5;
 

@@ -1,10 +1,10 @@
 /** Queues: their counts, their jobs by status, and one job with its failure and a retry. */
 import { h, type VNode } from 'preact';
-import type { JobInfo } from '../../../../modules/queue/index.js';
-import type { ConsoleViews, CutText, QueueJobDetail, QueueRow } from '../../model.js';
-import { actionButton } from '../parts/action-dialog.js';
-import { addressOf, go, type ViewQuery } from '../parts/address.js';
-import { useView } from '../parts/api.js';
+import type { JobInfo } from '../../../../modules/queue/index.ts';
+import type { ConsoleViews, CutText, QueueJobDetail, QueueRow } from '../../model.ts';
+import { actionButton } from '../parts/action-dialog.ts';
+import { addressOf, go, type ViewQuery } from '../parts/address.ts';
+import { useView } from '../parts/api.ts';
 import {
   applicationOf,
   cutNote,
@@ -14,8 +14,8 @@ import {
   searchForm,
   textField,
   valueText,
-} from '../parts/browser-parts.js';
-import type { ViewProps } from '../parts/cluster-parts.js';
+} from '../parts/browser-parts.ts';
+import type { ViewProps } from '../parts/cluster-parts.ts';
 import {
   badge,
   choice,
@@ -28,8 +28,8 @@ import {
   panel,
   type TableColumn,
   table,
-} from '../parts/elements.js';
-import { amount, duration, moment } from '../parts/format.js';
+} from '../parts/elements.ts';
+import { amount, duration, moment } from '../parts/format.ts';
 
 const view = 'queues';
 /** The counts read a key for each job. */

@@ -1,11 +1,11 @@
 /** Shards with their replicas and load, and the moves and splits that spread it. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { GroupHealth, Health } from '../../../../store/contract/index.js';
-import { counted } from '../../phrases.js';
-import { actionButton, propose } from '../parts/action-dialog.js';
-import { useView } from '../parts/api.js';
-import { activityPanel, chipLegend, replicaChip, type ViewProps } from '../parts/cluster-parts.js';
+import type { GroupHealth, Health } from '../../../../store/contract/index.ts';
+import { counted } from '../../phrases.ts';
+import { actionButton, propose } from '../parts/action-dialog.ts';
+import { useView } from '../parts/api.ts';
+import { activityPanel, chipLegend, replicaChip, type ViewProps } from '../parts/cluster-parts.ts';
 import {
   badge,
   choice,
@@ -18,8 +18,8 @@ import {
   panel,
   type TableColumn,
   table,
-} from '../parts/elements.js';
-import { amount, shardName } from '../parts/format.js';
+} from '../parts/elements.ts';
+import { amount, shardName } from '../parts/format.ts';
 
 /** A shard is hot when it has this multiple of the other shards' mean load. */
 const hotFactor = 2;

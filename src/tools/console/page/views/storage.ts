@@ -1,14 +1,14 @@
 /** Devices, the redundancy of large values, and their repair. */
 import type { VNode } from 'preact';
-import type { CapacityReport } from '../../../../runtime/slo/index.js';
-import type { DeviceStatus, Health } from '../../../../store/contract/index.js';
-import { incompleteText } from '../../phrases.js';
-import { actionButton } from '../parts/action-dialog.js';
-import { useView } from '../parts/api.js';
-import { activityPanel, type ViewProps } from '../parts/cluster-parts.js';
-import { badge, el, empty, loaded, type Markup, panel, table } from '../parts/elements.js';
-import { amount, byteSize, moment } from '../parts/format.js';
-import { diskMeter } from './capacity.js';
+import type { CapacityReport } from '../../../../runtime/slo/index.ts';
+import type { DeviceStatus, Health } from '../../../../store/contract/index.ts';
+import { incompleteText } from '../../phrases.ts';
+import { actionButton } from '../parts/action-dialog.ts';
+import { useView } from '../parts/api.ts';
+import { activityPanel, type ViewProps } from '../parts/cluster-parts.ts';
+import { badge, el, empty, loaded, type Markup, panel, table } from '../parts/elements.ts';
+import { amount, byteSize, moment } from '../parts/format.ts';
+import { diskMeter } from './capacity.ts';
 
 const deviceTones = {
   healthy: 'good',

@@ -7,9 +7,9 @@ import type {
   SlowCall,
   TrafficReport,
   UsageHistory,
-} from '../../../../runtime/slo/index.js';
-import { useView } from '../parts/api.js';
-import type { ViewProps } from '../parts/cluster-parts.js';
+} from '../../../../runtime/slo/index.ts';
+import { useView } from '../parts/api.ts';
+import type { ViewProps } from '../parts/cluster-parts.ts';
 import {
   badge,
   choice,
@@ -20,9 +20,9 @@ import {
   panel,
   type TableColumn,
   table,
-} from '../parts/elements.js';
-import { amount, duration, moment } from '../parts/format.js';
-import { Plot, type PlotLine, spans } from '../parts/plot.js';
+} from '../parts/elements.ts';
+import { amount, duration, moment } from '../parts/format.ts';
+import { Plot, type PlotLine, spans } from '../parts/plot.ts';
 
 type NodeFigure = Exclude<keyof NodeUsage, 'node'>;
 

@@ -1,11 +1,11 @@
 /** Work that has not ended: transactions over several shards, sagas and leases. */
 import type { VNode } from 'preact';
-import type { ConsoleViews } from '../../model.js';
-import { incompleteText } from '../../phrases.js';
-import { actionButton } from '../parts/action-dialog.js';
-import { useView } from '../parts/api.js';
-import { badge, el, empty, loaded, type Markup, panel, table } from '../parts/elements.js';
-import { amount, duration, moment } from '../parts/format.js';
+import type { ConsoleViews } from '../../model.ts';
+import { incompleteText } from '../../phrases.ts';
+import { actionButton } from '../parts/action-dialog.ts';
+import { useView } from '../parts/api.ts';
+import { badge, el, empty, loaded, type Markup, panel, table } from '../parts/elements.ts';
+import { amount, duration, moment } from '../parts/format.ts';
 
 const rowsMax = 200;
 
