@@ -27,7 +27,7 @@ export function readDeclarations(entries: readonly string[]): Declaration[] {
     // The protocol's messages are not public, and some have the names of public types.
     if (file.includes(join('rpc', 'generated'))) continue;
     const text = readFileSync(file, 'utf8');
-    for (const [, module] of text.matchAll(/['"](\.[^'"]*)\.js['"]/g)) {
+    for (const [, module] of text.matchAll(/['"](\.[^'"]*)\.ts['"]/g)) {
       files.add(join(dirname(file), `${module}.d.ts`));
     }
     // An augmentation of our own module is read as if it stood at the top level.
