@@ -15,6 +15,7 @@ import {
   chunks,
   failure,
   gate,
+  leaveRunning,
   marked,
   numbered,
   once,
@@ -350,7 +351,7 @@ export const besideTx: Topic = {
     await records.put({ id: 'a', sum: 0 });
     const ended = db.transaction(async (tx) => {
       const view = tx.in(records);
-      void outcome(view.get(['a']).then(() => view.put({ id: 'a', sum: 1 })));
+      leaveRunning(view.get(['a']).then(() => view.put({ id: 'a', sum: 1 })));
       await tx.put(keys[0], 'v');
     });
     const isCommitted = (await outcome(ended)) !== 'THEMIS_TRANSACTION_ENDED';

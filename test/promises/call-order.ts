@@ -2,7 +2,17 @@
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { SublevelOf, Transaction } from '../../src/index.ts';
-import { all, hourMs, outcome, put, refused, type Topic, times, wrong } from './trial.ts';
+import {
+  all,
+  hourMs,
+  leaveRunning,
+  outcome,
+  put,
+  refused,
+  type Topic,
+  times,
+  wrong,
+} from './trial.ts';
 
 const append = (value = '') => `${value}+`;
 const appendLater = (value = '') => setImmediate(`${value}+`);
@@ -152,7 +162,7 @@ export const callOrder: Topic = {
   'a scan behind an endless update ends with its transaction': async ({ db, range, keys }) => {
     let scanned: Promise<unknown> | undefined;
     const failing = db.transaction(async (tx) => {
-      void outcome(tx.update(keys[0], () => new Promise<string>(() => undefined)));
+      leaveRunning(tx.update(keys[0], () => new Promise<string>(() => undefined)));
       scanned = outcome(tx.keys(range).all());
       throw new Error('given up');
     });

@@ -18,6 +18,7 @@ import {
   fill,
   gate,
   large,
+  leaveRunning,
   marked,
   once,
   outcome,
@@ -523,7 +524,7 @@ export const transactions: Topic = {
     for (const write of lateWrites) {
       const work = async (tx: Transaction) => {
         await tx.put(keys[0], 'early');
-        for (const key of keys) void outcome(write(tx, key));
+        for (const key of keys) leaveRunning(write(tx, key));
       };
       await refused('THEMIS_TRANSACTION_ENDED', db.transaction(work));
     }

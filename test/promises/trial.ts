@@ -117,6 +117,11 @@ export async function outcome(work: Promise<unknown> | (() => unknown)): Promise
   }
 }
 
+/** Leaves work running. Its error is no check's, not even that of a lost leader or owner. */
+export function leaveRunning(work: Promise<unknown>): void {
+  void Promise.allSettled([work]);
+}
+
 export async function refused(code: string, work: Parameters<typeof outcome>[0]): Promise<void> {
   assert.is(await outcome(work), code);
 }
