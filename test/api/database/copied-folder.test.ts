@@ -244,7 +244,10 @@ test('a restored store owns its devices, and continues a backup unlike a new one
   await restore(`${root}/backup`, copy, { store: { ...outside, segmentBytes } });
   await clear(copy);
   assert.not(await keepsValues(copy));
+  assert.is(await backUp(copy).catch(codeOf), 'THEMIS_FOLDER_INVALID', 'beside the original');
+  fs.renameSync(data, `${root}/former`);
   assert.is((await backUp(copy)).deleted, 1);
+  fs.renameSync(`${root}/former`, data);
   assert.is(await backUp(`${root}/new`).catch(codeOf), 'THEMIS_FOLDER_INVALID');
   assert.is(await backUp(data).catch(codeOf), 'THEMIS_FOLDER_INVALID');
 });
