@@ -2,7 +2,7 @@
  * The simulator, behind `npm run simulate`:
  *
  *   node test/simulation/main.ts [--seed n | --seeds n [--from n]] [--profile name]
- *                                     [--faults a,b,...] [--trace] [--no-shrink] [--probes]
+ *                                [--faults a,b,...] [--trace] [--no-shrink] [--probes]
  *
  * Exit code 0: all seeds passed. 1: one failed; it is told with the command that repeats it.
  * 2: unknown option.

@@ -242,7 +242,8 @@ function setTo(key: Uint8Array, value: Uint8Array | null): TransactionOperation 
   return value === null ? { type: 'del', key } : { type: 'put', key, value };
 }
 
+/** All have one length, so that the messages of a simulation repeat. */
 export function uniqueId(): string {
   const random = systemRandom().stream('lease');
-  return [random.u32(), random.u32()].map((part) => part.toString(36)).join('-');
+  return [random.u32(), random.u32()].map((part) => part.toString(36).padStart(7, '0')).join('-');
 }
