@@ -40,9 +40,25 @@ export const moveBugs: readonly PlantedBug[] = [
   {
     name: 'upkeep deletes the large values of a snapshot at a silent node',
     file: 'src/cluster/replica/values/shard-values.ts',
-    find: 'await this.#outsideSnapshots(candidates)',
-    replace: '(await this.#deps.values.hasSnapshots(this.#deps.fence().group)) ? [] : candidates',
+    find: 'this.#outsideSnapshots(others)',
+    replace: '(await this.#deps.values.hasSnapshots(this.#deps.fence().group)) ? [] : others',
     test: 'test/cluster/replica/values/held-values.test.ts',
     expects: 'upkeep spares the snapshot of a silent node',
+  },
+  {
+    name: 'upkeep deletes the large values of a prepared part',
+    file: 'src/cluster/replica/values/shard-values.ts',
+    find: ' || recorded.has(value)',
+    replace: '',
+    test: 'test/cluster/replica/values/committed-values.test.ts',
+    expects: 'upkeep spares the values of a prepared part',
+  },
+  {
+    name: 'a leader deletes a large value that a cut shows from a record',
+    file: 'src/cluster/replica/values/shard-values.ts',
+    find: '!shown.has(value)',
+    replace: 'shown.size >= 0 && value > 0',
+    test: 'test/cluster/replica/values/committed-values.test.ts',
+    expects: 'a snapshot that is taken during a commit',
   },
 ];

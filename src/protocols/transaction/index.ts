@@ -37,6 +37,7 @@ export {
 export { versionLost } from './attempts.ts';
 export { commitProtocols, defaultProtocol, type Isolation } from './commit-protocol.ts';
 export {
+  blobsOfCommand,
   type CommandOperation,
   commandBytesOf,
   commandOperationBytes,
@@ -71,7 +72,13 @@ export { CommitWaves, weightOf } from './common/long-commit.ts';
 export { defineConflicts, defineTransactionMetrics } from './common/metrics.ts';
 export { isInOrderedSublevel } from './common/ordered-keys.ts';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.ts';
-export { isRecordName, receiptKey, recordKeys, transactionOf } from './common/record.ts';
+export {
+  blobsOfRecord,
+  isRecordName,
+  receiptKey,
+  recordKeys,
+  transactionOf,
+} from './common/record.ts';
 export {
   listingOf,
   type PartsWanted,
@@ -117,7 +124,7 @@ export { ResultGroups } from './result-groups.ts';
 export { localAttempts } from './transaction-attempt.ts';
 export { TransactionPermits } from './transaction-permits.ts';
 export { TransactionRunner } from './transaction-runner.ts';
-export type { TransactionShard, TransactionShards } from './transaction-shard.ts';
+export type { PartValues, TransactionShard, TransactionShards } from './transaction-shard.ts';
 export {
   type Attempt,
   defaultBudget,

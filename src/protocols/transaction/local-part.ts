@@ -1,5 +1,6 @@
 /** A cross-shard transaction's part in a local shard: passes the coordinator's calls to it. */
 
+import type { CommandOperation } from './common/command-operations.ts';
 import type { CommittingShard } from './common/cross-shard-commit.ts';
 import type { LockedKeys } from './common/key-locks.ts';
 import { nameOf } from './common/key-span.ts';
@@ -31,7 +32,7 @@ const searchedMax = 8;
 
 export class LocalPart implements CommittingShard {
   readonly keys: LockedKeys;
-  readonly operations: readonly TransactionOperation[];
+  operations: readonly CommandOperation[];
   readonly #begun: ShardReads;
   readonly #guarded: Reads;
   readonly #deps: LocalPartDeps;
@@ -58,6 +59,10 @@ export class LocalPart implements CommittingShard {
 
   get shard(): TransactionShard {
     return this.#begun.shard;
+  }
+
+  async stageValues(): Promise<void> {
+    this.operations = await this.shard.values.stage(this.operations);
   }
 
   /** Resolves when the conflicting transactions have ended; null without any. */

@@ -268,7 +268,11 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     for (const begun of readOnly) parts.push(new LocalPart(begun, [], begun, deps));
     const home = must(parts[0], 'something is written');
     const others = parts.slice(1);
+    const large = parts.filter(({ shard, operations }) => shard.values.hasLarge(operations));
+    let isStaged = false;
     try {
+      if (large.length > 0) await allEnded(large.map((part) => part.stageValues()));
+      isStaged = true;
       const locked = parts.flatMap((part) => part.whenFree() ?? []);
       if (locked.length > 0) await Promise.all(locked);
       const named = several.nameAt(home.number, home.shard);
@@ -279,6 +283,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       await (graceMs ? grace.observe(commit) : commit);
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isDecided && this.#isLeaderLost(error));
+      if (mayRepeat || !isStaged) {
+        for (const { shard, operations } of large) shard.values.settle(operations, false);
+      }
       this.unlocked ??= Promise.all(parts.map((part) => part.whenFree()));
       throw mayRepeat ? this.#conflicted(error) : error;
     }

@@ -8,6 +8,7 @@ import type {
   StateQuery,
   StoreCursor,
 } from '../../storage/state/index.ts';
+import type { CommandOperation } from './common/command-operations.ts';
 import type { KeyLocks } from './common/key-locks.ts';
 import type { Reader, RecentWrites } from './common/recent-writes.ts';
 import type { HeldExpiries, WriteCheck } from './common/write-check.ts';
@@ -17,6 +18,15 @@ import type { RecordedFor } from './participant/recorded-for.ts';
 import type { TransactionPeer } from './participant/shard-commits.ts';
 import type { TransactionOperation } from './write-set.ts';
 
+/** The large values of a commit over several shards. The record of a part has only their manifests. */
+export interface PartValues {
+  hasLarge(operations: readonly CommandOperation[]): boolean;
+  /** Writes the fragments, and resolves with manifests in place of the large values. */
+  stage(operations: readonly CommandOperation[]): Promise<CommandOperation[]>;
+  /** Call it only with a final outcome: an abort deletes the fragments. */
+  settle(staged: readonly CommandOperation[], isCommitted: boolean): void;
+}
+
 /** The store of one shard, at the replica that leads it. */
 export interface TransactionShard {
   /** The ballot under which this replica leads. It changes with every change of leadership. */
@@ -24,6 +34,7 @@ export interface TransactionShard {
   readonly recentWrites: RecentWrites;
   readonly locks: KeyLocks;
   readonly participant: Participant;
+  readonly values: PartValues;
   readonly turns: LeaderTurns;
   readonly recorded: RecordedFor;
   /** The newest version, which may not be committed yet. */

@@ -6,7 +6,7 @@
  * name are deleted at once.
  */
 
-import type { WriteCheck } from '../../protocols/transaction/index.ts';
+import type { PartValues, WriteCheck } from '../../protocols/transaction/index.ts';
 import {
   Deferred,
   type ErrorCode,
@@ -21,7 +21,7 @@ import {
   type BlobWriteStream,
   namingWrittenKey,
 } from '../../storage/blob/index.ts';
-import { isClearRecord, isVersionFloor } from '../../storage/state/index.ts';
+import { blobOf, isClearRecord, isVersionFloor } from '../../storage/state/index.ts';
 import { type FencedStore, RestoreFences } from '../contract/index.ts';
 import {
   checkKey,
@@ -56,6 +56,8 @@ export interface BlobSink {
   settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void;
   /** Lets a write name a value that another node may have staged; throws if it is gone. */
   keep?(manifest: Uint8Array): Promise<void>;
+  /** Whether the record of a commit over several shards may name a value. */
+  readonly takesParts?: boolean;
 }
 
 /** The log, as writers need it. */
@@ -85,6 +87,20 @@ export class ValueWriter {
   readonly order: OrderedWrites;
   readonly #deps: ValueWriterDeps;
   readonly #sources = new Set<StreamSource>();
+  readonly parts: PartValues = {
+    hasLarge: (all) => all.some((one) => this.#isLarge(one)) && !!this.#deps.blobs.takesParts,
+    stage: async (all) => {
+      const values = await this.#whenDurable(this.#stageEach(all, true));
+      return all.map((one, at) => withValue(one, values[at] ?? null));
+    },
+    settle: (staged, isCommitted) => {
+      for (const one of staged) {
+        if (one.type !== 'blob') continue;
+        const draft = { blob: blobOf(one.value), manifest: one.value };
+        this.#deps.blobs.settle(draft, isCommitted ? 'committed' : 'abandoned');
+      }
+    },
+  };
 
   constructor(deps: ValueWriterDeps) {
     this.#deps = deps;
@@ -185,20 +201,13 @@ export class ValueWriter {
     hooks: WriteHooks | undefined,
     check: WriteCheck | undefined,
   ): Promise<void> {
-    const { blobs } = this.#deps;
     checkOperationCount(operations);
     for (const operation of operations) {
       checkKey(operation.key);
       if (operation.type === 'put') checkPieceBytes(operation.value.length);
     }
     return this.order.queue({ operations, hooks }, modeOf(check), async (queued) => {
-      const staging = operations.map((one) => {
-        return one.type === 'put' && this.#isLarge(one)
-          ? blobs.write(one.key, one.value, false).catch((error: unknown) => {
-              throw namingWrittenKey(one.key, error);
-            })
-          : null;
-      });
+      const staging = this.#stageEach(operations, false);
       const own = operations.map((one, at) => {
         return copyOf(staging[at] === null ? one : { ...one, type: 'blob', value: noManifest });
       });
@@ -207,6 +216,15 @@ export class ValueWriter {
       const values = await this.#whenDurable(staging);
       const named = ready.then((all) => all.map((one, at) => withValue(one, values[at] ?? null)));
       await this.#propose(queued, named, draftsOf(values), check);
+    });
+  }
+
+  #stageEach(operations: readonly WriteOperation[], isStable: boolean) {
+    return operations.map((one) => {
+      if (one.type !== 'put' || !this.#isLarge(one)) return null;
+      return this.#deps.blobs.write(one.key, one.value, isStable).catch((error: unknown) => {
+        throw namingWrittenKey(one.key, error);
+      });
     });
   }
 

@@ -9,7 +9,7 @@ import type { ShardCommits } from '../../../src/protocols/transaction/index.ts';
 import { isThemisError, must } from '../../../src/runtime/base/index.ts';
 import { limits } from '../../../src/runtime/config/index.ts';
 import { keepProcessAlive, seededRandom } from '../../../src/runtime/io/index.ts';
-import { pagesOf, type StoreEntry } from '../../../src/storage/state/index.ts';
+import { BlobReference, pagesOf, type StoreEntry } from '../../../src/storage/state/index.ts';
 import { transferLeader } from '../../cluster/member/embedded/transfer-leader.ts';
 import { Bank, whenNothingIsLeft } from '../../protocols/transaction/bank.ts';
 import { bytes, clusterOptions, newDisk } from '../../worlds/embedded.ts';
@@ -67,15 +67,20 @@ async function inCluster(
 
 /** What a scan of all shards finds under the keys. */
 async function scanned(
-  client: Pick<ClientStore, 'iterate'>,
+  client: Pick<ClientStore, 'iterate' | 'whole'>,
   keys: readonly Placed[],
   snapshot?: number,
 ): Promise<string[]> {
   const cursor = client.iterate({ gte: bytes('{'), lt: bytes('|') }, snapshot);
   const entries: StoreEntry[] = [];
   for await (const page of pagesOf(cursor, 100)) entries.push(...page);
-  const values = new Map(entries.map(([key, value]) => [String(key), String(value)]));
+  const values = new Map<string, string>();
+  for (const [key, value] of entries) values.set(String(key), await textOf(client, value));
   return keys.map(({ key }) => values.get(String(key)) ?? '');
+}
+
+async function textOf(client: Pick<ClientStore, 'whole'>, value: StoreEntry[1]): Promise<string> {
+  return String(value instanceof BlobReference ? await client.whole(value) : value);
 }
 
 /** A link that can be held up. */
@@ -259,7 +264,7 @@ test('what is committed is in a scan although a shard has not written it', () =>
       const leader = client.leaders.find(({ group }) => group === shard);
       return routedCommits(must(leader, 'a shard has a route'));
     }) as [ShardCommits, ShardCommits];
-    // Long enough for fragments; but those of a transaction over several shards go to the logs.
+    // Long enough for fragments, whose manifests the records then have.
     const large = 'b'.repeat(limits.clusterInlineBytesMax + 1);
     const part = ({ key }: Placed) => {
       const reads = { tracked: null };
@@ -278,14 +283,11 @@ test('what is committed is in a scan although a shard has not written it', () =>
       await homeCommits.finishAll([{ transaction: name, isCommitted: true }]);
       assert.equal(await scannedShort(), ['b', 'b'], 'half written');
       const cursor = client.iterate({ gte: other.key, lte: other.key });
-      assert.equal(
-        (await cursor.nextv(2)).map(([, value]) => short(value)),
-        ['b'],
-        'one shard',
-      );
+      const texts = (await cursor.nextv(2)).map(([, value]) => textOf(client, value));
+      assert.equal((await Promise.all(texts)).map(short), ['b'], 'one shard');
       await cursor.close();
       await otherCommits.finishAll([{ transaction: name, isCommitted: true }]);
-      assert.is((await client.stat(other.key))?.large, null);
+      assert.is((await client.stat(other.key))?.large?.stripes, 1);
       for (const { key } of [home, other]) await client.put(key, bytes('c'));
       const found = await client.getMany([home.key, other.key], snapshot);
       assert.equal(found.map(short), ['b', 'b'], 'at the snapshot');

@@ -110,7 +110,10 @@ export class LargeValueUser {
     const { random, nextProcess } = this.#deps;
     const name = `${nextProcess()}.${MiB + 1 + random.below(200 * KiB)}`;
     await this.#recorded({ f: 'put', key, value: name }, async () => {
-      await store.put(Buffer.from(key), largeValue(name));
+      const put = { type: 'put', key: Buffer.from(key), value: largeValue(name) } as const;
+      // Mostly of another shard, so that the value is part of a commit over shards.
+      const beside = { type: 'del', key: Buffer.from(`${key}-${random.below(8)}`) } as const;
+      await store.write(random.below(2) === 0 ? [put] : [put, beside]);
       return true;
     });
   }

@@ -2,6 +2,7 @@
 
 import {
   type CommitRequest,
+  isNeverLogged,
   lockedKeysOf,
   type ShardCommits,
   type TransactionShard,
@@ -36,7 +37,11 @@ export function replicaCommits(deps: ReplicaCommitsDeps): ShardCommits {
         unchangedCheck(own, reads)();
         await Promise.all([own.whenCommitted(reads.tracked?.version ?? 0), own.confirm()]);
       }),
-    prepare: (name, request) => atLeader(() => prepare(ownShard, name, request)),
+    prepare: (name, request) =>
+      atLeader(({ values }) => {
+        const run = values.hasLarge(request.operations) ? stageAndPrepare : prepare;
+        return run(ownShard, name, request);
+      }),
     outlast: (held) => atLeader(() => ownShard().outlast(held)),
     // `decide` and `stage` bypass `atLeader`: an error may leave the outcome unknown, and must not
     // become a retry.
@@ -54,6 +59,22 @@ export function replicaCommits(deps: ReplicaCommitsDeps): ShardCommits {
     parts: (wanted) => atLeader(({ participant }) => participant.parts(wanted)),
     resolve: (name) => atLeader(({ participant }) => participant.resolve(name)),
   };
+}
+
+async function stageAndPrepare(
+  ownShard: () => TransactionShard,
+  transaction: string,
+  request: CommitRequest,
+): Promise<void> {
+  const { values } = ownShard();
+  const operations = await values.stage(request.operations);
+  try {
+    await prepare(ownShard, transaction, { ...request, operations });
+  } catch (error) {
+    // Upkeep deletes the values of a part that may be logged, once no record names them.
+    if (isNeverLogged(error)) values.settle(operations, false);
+    throw error;
+  }
 }
 
 async function prepare(

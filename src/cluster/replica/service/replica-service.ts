@@ -420,8 +420,10 @@ export class ReplicaService implements ShardService {
         throw this.#leaderError(replica, error);
       }
     };
+    const stopSparing = hasTransactions ? replica.spareRecorded(version) : undefined;
     const close = (): void => {
       end();
+      stopSparing?.();
       this.release(version);
     };
     return { version, hasTransactions, resume, close };

@@ -11,6 +11,8 @@ import {
 } from '../../../protocols/consensus/index.ts';
 import { groupOf, type SlotMap } from '../../../protocols/metadata/index.ts';
 import {
+  blobsOfCommand,
+  blobsOfRecord,
   type Participant,
   recordKeys,
   type TransactionPeer,
@@ -27,9 +29,6 @@ import {
   isExpiryCommand,
   isUpkeepKey,
   nextOperation,
-  operationKind,
-  operationKinds,
-  operationValue,
   type PendingIndex,
   pagesOf,
   ReadCache,
@@ -364,6 +363,11 @@ export class OpenReplica implements StoreReplica {
     return this.#values.unnamed(candidates);
   }
 
+  /** See ShardValues. */
+  spareRecorded(version: number): () => void {
+    return this.#values.spareRecorded(version);
+  }
+
   /** The key that has this manifest in the applied state, at a leader or a follower. */
   async keyOfValue(manifest: Uint8Array): Promise<Uint8Array | undefined> {
     return this.isReadable ? this.#values.keyOf(manifest) : undefined;
@@ -373,7 +377,7 @@ export class OpenReplica implements StoreReplica {
   async namedValues(values: readonly number[]): Promise<number[]> {
     await this.#deps.state.client.whenApplied(await this.confirm());
     this.#deps.values.replaced.clear();
-    return this.#values.inCatalog(values);
+    return this.#values.namedAmong(values);
   }
 
   /** See ShardService. */
@@ -497,9 +501,9 @@ export class OpenReplica implements StoreReplica {
     return index;
   }
 
-  async #prepareValues(): Promise<void> {
+  async #prepareValues(highestRecorded: number): Promise<void> {
     try {
-      await this.#values.prepare(this.#unapplied?.highestBlob);
+      await this.#values.prepare(Math.max(highestRecorded, this.#unapplied?.highestBlob ?? 0));
     } catch (error) {
       this.#deps.metrics.countFailure(error);
       this.#readFailed(error);
@@ -534,11 +538,11 @@ export class OpenReplica implements StoreReplica {
     const iterate = (range: KeyRange) =>
       this.store.reader[isApplied ? 'iterate' : 'iteratePending'](range, committedIndex);
     const [records, gates] = [iterate(recordKeys), iterate(restoreGates)];
-    await Promise.all([
+    const [highestRecorded] = await Promise.all([
       restoreTransactions(participant, records, () => this.#leadsUnder(ballot)),
       this.territory.load(gates),
     ]);
-    await this.#prepareValues();
+    await this.#prepareValues(highestRecorded);
     const runsRecord = (await runs?.nextRecord(this.store, state.openedIndex === 0)) ?? null;
     if (!this.#leadsUnder(ballot)) return;
     if (this.log.isBusy || this.log.committedIndex !== committedIndex) {
@@ -608,10 +612,27 @@ export class OpenReplica implements StoreReplica {
     return null;
   }
 
+  /** See ShardValuesDeps. */
+  async #recordedValues(held?: number): Promise<number[]> {
+    if (held !== undefined) {
+      await this.barriers.whenCommitted(held);
+      if (!this.state.liveSnapshots.holds(held)) return [];
+    }
+    const values: number[][] = [];
+    const cursor = this.store.iterate(recordKeys, held ?? this.log.committedIndex);
+    for await (const entries of pagesOf(cursor, recordsAtOnce)) {
+      for (const [, value] of entries)
+        if (value instanceof Buffer) values.push(blobsOfRecord(value));
+    }
+    return values.flat();
+  }
+
   #createValues(): ShardValues {
-    const { backend, group, state, metrics, values } = this.#deps;
+    const { backend, group, state, metrics, values, isUpgraded } = this.#deps;
     return new ShardValues({
       values,
+      isUpgraded,
+      recorded: (version) => this.#recordedValues(version),
       catalog: new BlobCatalog(state.store, backend.kernel.kernel),
       applied: () => state.client.whenApplied(this.log.committedIndex),
       kernel: backend.kernel.kernel,
@@ -641,21 +662,26 @@ const recordsAtOnce = 2_048;
 
 /**
  * Restores, at a new leader, the cross-shard transactions that earlier leaders left unfinished.
- * `cursor` reads their records, and is closed. Ends early when `isLeading` returns false.
+ * `cursor` reads their records, and is closed. Ends early when `isLeading` returns false. Resolves
+ * with the highest number of a large value in them, or 0.
  */
 async function restoreTransactions(
   participant: Participant,
   cursor: StoreCursor,
   isLeading: () => boolean,
-): Promise<void> {
+): Promise<number> {
+  let highest = 0;
   // Drop the records that an earlier attempt restored.
   if (isLeading()) participant.stop();
   for await (const entries of pagesOf(cursor, recordsAtOnce)) {
-    if (!isLeading()) return;
+    if (!isLeading()) break;
     for (const [key, value] of entries) {
-      if (value instanceof Buffer) participant.restore(key, value);
+      if (!(value instanceof Buffer)) continue;
+      participant.restore(key, value);
+      highest = Math.max(highest, ...blobsOfRecord(value));
     }
   }
+  return highest;
 }
 
 /**
@@ -691,10 +717,10 @@ class UnappliedEntries {
     }
     for (let i = 0, at = offset + commandHeaderBytes; i < count; i++) {
       this.#pending.add(at, index);
-      if (operationKind(memory, at) === operationKinds.blob) {
-        this.highestBlob = Math.max(this.highestBlob, blobOf(operationValue(memory, at)));
-      }
       at = nextOperation(memory, at);
+    }
+    for (const blob of blobsOfCommand(memory, offset)) {
+      this.highestBlob = Math.max(this.highestBlob, blob);
     }
   }
 }

@@ -2,6 +2,9 @@
  * The large values of one shard at one node, as its store reads and writes them. Only the leader
  * deletes fragments, although followers apply the same deletions. It first keeps an unreferenced
  * value among the replaced values of its node, for watches.
+ *
+ * A commit over several shards names a value in the record of its part before a key does. So the
+ * records count like the catalog: the newest ones, and those from which a cut shows writes.
  */
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.ts';
 import { limits } from '../../../runtime/config/index.ts';
@@ -22,6 +25,10 @@ import { ValueRepair, type ValueRepairDeps } from './value-repair.ts';
 interface ShardValuesDeps extends ValueRepairDeps {
   /** See ShardTerritory. */
   readonly isWhole: () => boolean;
+  /** False while a leader may run the previous release, which deletes the values of records. */
+  readonly isUpgraded: () => boolean;
+  /** The values in the records of transactions at a held version. Default: the committed one. */
+  readonly recorded: (held?: number) => Promise<number[]>;
 }
 
 /** While a node is silent, older values of a leadership keep their space when they are deleted. */
@@ -32,6 +39,8 @@ export class ShardValues implements StoreBlobs {
   #inUse = false;
   /** The newest values that writes of this leadership have committed, oldest first. */
   readonly #ownValues = new Set<number>();
+  /** The open cuts that have records. Only a deletion reads their values. */
+  readonly #cuts = new Set<{ readonly version: number; values?: Promise<number[]> }>();
 
   /** Runs while this replica serves. */
   readonly upkeep: ValueRepair;
@@ -45,10 +54,14 @@ export class ShardValues implements StoreBlobs {
     return this.#inUse;
   }
 
+  get takesParts(): boolean {
+    return this.#deps.isUpgraded();
+  }
+
   /** Call it before this replica leads, once all committed entries are applied. */
-  async prepare(highestUnapplied = 0): Promise<void> {
+  async prepare(highestOutsideCatalog: number): Promise<void> {
     const { catalog, values } = this.#deps;
-    const highest = Math.max(highestUnapplied, await catalog.highest());
+    const highest = Math.max(highestOutsideCatalog, await catalog.highest());
     values.beginLeading(highest);
     this.#ownValues.clear();
     this.#inUse ||= highest > 0;
@@ -79,29 +92,43 @@ export class ShardValues implements StoreBlobs {
    * Throws THEMIS_SESSION_GAP for a value that this node does not keep. The client then reattaches
    * its session, which keeps the value again.
    */
-  checkKept(operations: readonly WriteOperation[]): void {
+  checkKept(operations: readonly WriteOperation[], refusal = notKept): void {
     for (const operation of operations) {
       if (operation.type !== 'blob') continue;
       const manifest = decodeManifest(this.#deps.kernel, operation.value);
-      if (!this.#deps.values.isKept(manifest.blob)) throw notKept(manifest.blob);
+      if (!this.#deps.values.isKept(manifest.blob)) throw refusal(manifest.blob);
       this.upkeep.repair?.writes(manifest, operation.key);
       this.#inUse = true;
     }
   }
 
-  /** Filters for values that no reader of this shard needs. Committed entries must be applied. */
-  async unnamed(candidates: readonly number[]): Promise<number[]> {
-    const unread = await this.#outsideSnapshots(candidates);
-    const named = new Set(await this.inCatalog(unread));
-    return unread.filter((value) => !named.has(value));
+  checkPart(operations: readonly WriteOperation[]): void {
+    this.checkKept(operations, stagedTooEarly);
   }
 
-  /** Filters for values that the applied state names. */
-  async inCatalog(values: readonly number[]): Promise<number[]> {
+  /** Spares the values in the records of a held version, until the result is called. */
+  spareRecorded(version: number): () => void {
+    const cut = { version };
+    this.#cuts.add(cut);
+    return () => this.#cuts.delete(cut);
+  }
+
+  /** Filters for values that no reader of this shard needs. Committed entries must be applied. */
+  async unnamed(candidates: readonly number[]): Promise<number[]> {
+    // A value passes from a record to the catalog, and a cut may outlast both.
+    const named = new Set(await this.namedAmong(candidates));
+    const others = candidates.filter((value) => !named.has(value));
+    return this.#outsideSnapshots(others);
+  }
+
+  /** Filters for values that a record or the applied state names. */
+  async namedAmong(values: readonly number[]): Promise<number[]> {
+    const recorded = new Set(await this.#deps.recorded());
+    await this.#deps.applied();
     const named: number[] = [];
     for (const value of values) {
       const [next] = await this.#deps.catalog.list(value - 1, 1);
-      if (next?.blob === value) named.push(value);
+      if (next?.blob === value || recorded.has(value)) named.push(value);
     }
     return named;
   }
@@ -116,8 +143,9 @@ export class ShardValues implements StoreBlobs {
   /** Called when a committed write refers to the values. */
   named(values: readonly number[]): void {
     for (const value of values) {
+      // A snapshot of an earlier leader may have the record of a part that was restored here.
+      if (this.#deps.values.isKept(value)) this.#ownValues.add(value);
       this.#deps.values.release(value);
-      this.#ownValues.add(value);
       this.upkeep.committed(value);
     }
     for (const oldest of this.#ownValues) {
@@ -167,8 +195,8 @@ export class ShardValues implements StoreBlobs {
   remove(blobs: readonly ReplacedValue[]): void {
     if (!this.#mayRemove) return;
     this.#remove(blobs).catch((error: unknown) => {
-      // The node is stopping; the upkeep of each node deletes the rest.
-      if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
+      // The node is stopping, or its state has failed; the upkeep of each node deletes the rest.
+      if (!isThemisError(error)) throw error;
     });
   }
 
@@ -186,17 +214,25 @@ export class ShardValues implements StoreBlobs {
   }
 
   /**
-   * The rule of every deletion: filters for values that no snapshot at another node can read. An
-   * earlier leader may still serve a snapshot. A silent node may be that leader, but has no
-   * snapshot with a value of this leadership. The number of a value does not show its leadership:
-   * an earlier leader may have deleted the highest one.
+   * The rule of every deletion: filters for values that no cut shows from a record, and that no
+   * snapshot at another node can read. An earlier leader may still serve a snapshot. A silent node
+   * may be that leader, but has no snapshot with a value of this leadership. The number of a value
+   * does not show its leadership: an earlier leader may have deleted the highest one.
    */
-  async #outsideSnapshots(candidates: readonly number[]): Promise<readonly number[]> {
-    const { values, fence } = this.#deps;
+  async #outsideSnapshots(candidates: readonly number[]): Promise<number[]> {
+    const { values, fence, recorded } = this.#deps;
+    const ofCuts = Array.from(this.#cuts, (cut) => (cut.values ??= recorded(cut.version)));
+    const shown = new Set((await Promise.all(ofCuts)).flat());
+    const unshown = candidates.filter((value) => !shown.has(value));
     const isOwn = (value: number) => this.#ownValues.has(value);
-    const unread = values.reachesAllNodes ? candidates : candidates.filter(isOwn);
+    const unread = values.reachesAllNodes ? unshown : unshown.filter(isOwn);
     return unread.length === 0 || (await values.hasSnapshots(fence().group)) ? [] : unread;
   }
+}
+
+function stagedTooEarly(value: number): ThemisError {
+  const message = `Value ${value} was staged before an election; the transaction has to run again.`;
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }
 
 function notKept(value: number): ThemisError {

@@ -61,6 +61,8 @@ export function commitAtOneLeader(
     if (leader === undefined) return null;
     led.push(new LedPart(part, leader, route));
   }
+  // The shards stage large values when they prepare.
+  if (led.some((part) => part.hasLargeValues)) return null;
   // A pause can refuse such a commit, and a transaction with a turn must not starve.
   if (led.some(hasReadOnlyKeys) && parts.some(({ ticket }) => ticket !== null)) return null;
   return commitWhenFree(name, led, inTwoPhases);
@@ -133,6 +135,10 @@ class LedPart implements StagingShard {
   /** Throws THEMIS_NOT_LEADER. */
   get shard(): TransactionShard {
     return this.#leader.transactionShard();
+  }
+
+  get hasLargeValues(): boolean {
+    return this.shard.values.hasLarge(this.#part.operations);
   }
 
   /** Call it before `lock`. The part may wait for its session or for room, while a cut passes. */

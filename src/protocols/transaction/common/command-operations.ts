@@ -1,5 +1,6 @@
 /** The operations of a write, and their encoding in a command. */
 import {
+  blobOf,
   commandHeaderBytes,
   commandOperations,
   expiryBytes,
@@ -126,6 +127,18 @@ export function writtenNames(command: Buffer): string[] {
     at = nextOperation(command, at);
   }
   return names;
+}
+
+/** The numbers of the large values that a command writes. */
+export function blobsOfCommand(memory: Uint8Array, offset: number): number[] {
+  const blobs: number[] = [];
+  let at = offset + commandHeaderBytes;
+  for (let left = commandOperations(memory, offset); left > 0; left--) {
+    const isBlob = operationKind(memory, at) === operationKinds.blob;
+    if (isBlob) blobs.push(blobOf(operationValue(memory, at)));
+    at = nextOperation(memory, at);
+  }
+  return blobs;
 }
 
 /** The length of the command that has these operations. */

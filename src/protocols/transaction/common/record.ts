@@ -34,6 +34,7 @@ import {
 import { limits } from '../../../runtime/config/index.ts';
 import { transactionKeysStart } from '../../../storage/state/index.ts';
 import {
+  blobsOfCommand,
   type CommandOperation,
   commandBytesOf,
   readCommand,
@@ -190,6 +191,12 @@ export function encodeRecord(record: TransactionRecord): Uint8Array {
 
 export function decodeRecord(value: Buffer): TransactionRecord {
   return records.read(bodyReader(value));
+}
+
+/** The numbers of the large values that a record's part writes. */
+export function blobsOfRecord(value: Buffer): number[] {
+  const record = decodeRecordHead(value);
+  return 'operations' in record ? blobsOfCommand(record.operations, 0) : [];
 }
 
 /** Leaves the operations encoded, as a view of their command. */

@@ -81,6 +81,8 @@ export interface EndWriterDeps {
   readonly drop: (part: Part) => void;
   /** Makes the next sweep retry a part whose end write has failed. */
   readonly failed: (part: Part) => void;
+  /** See ParticipantDeps. */
+  readonly ended?: (operations: readonly CommandOperation[], isCommitted: boolean) => void;
   /** Returns a value whose identity changes with each leadership term. */
   readonly term: () => unknown;
   /** Resolves when all proposed writes are committed, if this replica has remained leader. */
@@ -163,7 +165,9 @@ export class EndWriter {
       return this.#deps.confirm();
     }
     const seconds = (nowMs() - startMs) / 1000;
-    for (const { part, isCommitted } of ends) {
+    for (const { part, isCommitted, command, plannedFrom } of ends) {
+      const own = isCommitted ? command : operationsOf({ operations: plannedFrom });
+      this.#deps.ended?.(own, isCommitted);
       if (!isCommitted) continue;
       locks.ended(part.lock, index);
       meter.answered('commit', seconds);

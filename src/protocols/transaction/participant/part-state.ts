@@ -59,7 +59,9 @@ export interface PartOutcome {
   readonly isCommitted: boolean;
 }
 
-export function operationsOf({ operations }: Part): readonly CommandOperation[] {
+export function operationsOf({
+  operations,
+}: Pick<Part, 'operations'>): readonly CommandOperation[] {
   return operations instanceof EncodedOperations ? operations.decode() : operations;
 }
 

@@ -70,6 +70,8 @@ export interface ParticipantDeps extends TickWritesDeps {
   readonly checkPart?: (operations: readonly CommandOperation[]) => void;
   /** Throws for a key of another shard. */
   readonly checkOwned?: (operations: readonly CommandOperation[]) => void;
+  /** Called when a part's writes are committed, or its abort is final. */
+  readonly ended?: (operations: readonly CommandOperation[], isCommitted: boolean) => void;
   /** Log index of the next write. */
   readonly nextIndex: () => number;
   /** Resolves when all proposed writes are committed and leadership is confirmed. */
@@ -380,6 +382,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const proposed = () => locks.release(part.lock, endsAt);
     await this.#log(part, 'deciding', value, { ...options, check, proposed }, operations);
     locks.ended(part.lock, endsAt);
+    this.#deps.ended?.(operations, true);
   }
 
   /**
@@ -563,6 +566,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     if (part === undefined) return;
     assert(part.state.kind === 'locked', 'only a part without a record is aborted in memory');
     part.isCommitted = false;
+    this.#deps.ended?.(operationsOf(part), false);
     this.#deps.meter.aborted(reason);
     this.#deps.locks.release(part.lock, null);
   }

@@ -53,6 +53,8 @@ export interface LockedPart {
 export interface VotingPartsDeps {
   readonly locked: LockedParts;
   readonly locks: KeyLocks;
+  /** See ParticipantDeps. */
+  readonly ended?: (operations: readonly CommandOperation[], isCommitted: boolean) => void;
   /** Returns the function that reaches a shard's current leader; null unless this replica leads. */
   readonly reach: () => ((shard: number) => Pick<CommittingShard, 'ask'>) | null;
   readonly write: (write: TickWrite) => Promise<void>;
@@ -363,6 +365,7 @@ export class VotingParts {
     const command = [...(isWritten ? operations : []), record, vote];
     if (!(await this.#write(command, propose, { proposed, delayed }))) return false;
     if (isWritten) locks.ended(lock, endsAt);
+    this.#deps.ended?.(operations, isWritten);
     if (position.rank > 0) return true;
     if (isWritten) meter.voting.committed((nowMs() - part.sinceMs) / 1000);
     else meter.voting.aborted();

@@ -8,6 +8,7 @@ import {
   LeaderTurns,
   nameOf,
   Participant,
+  type PartValues,
   type Reader,
   type RecentWrites,
   RecordedFor,
@@ -32,7 +33,7 @@ import {
 } from '../../../storage/state/index.ts';
 import { WaitingCursor } from '../../scans/index.ts';
 import type { ValueWriter } from '../../values/index.ts';
-import { checkPartLimits } from '../../writes/index.ts';
+import { checkPartLimits, type WriteOperation } from '../../writes/index.ts';
 import { noSpaceForState, type StateClient } from '../apply/state-client.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { Committer } from '../commit/committer.ts';
@@ -55,6 +56,8 @@ interface StoreShardDeps {
   readonly log: ReplicatedLog;
   readonly committer: Committer;
   readonly writer: ValueWriter;
+  /** Throws THEMIS_TRANSACTION_CONFLICT for a staged value that may have been collected. */
+  readonly blobs: { checkPart?(operations: readonly WriteOperation[]): void };
   readonly pending: PendingIndex;
   readonly reader: VersionedReader;
   readonly state: StateClient;
@@ -74,6 +77,7 @@ export class StoreShard implements TransactionShard {
   /** Last index of the log at the open. */
   readonly #openedIndex: number;
   readonly participant: Participant;
+  readonly values: PartValues;
   readonly turns: LeaderTurns;
   readonly recorded: RecordedFor;
   #term: { readonly index: number; readonly sinceMs: number };
@@ -84,6 +88,7 @@ export class StoreShard implements TransactionShard {
     const { log, committer, reader, confirm, backend, metrics } = parts;
     this.#store = store;
     this.#deps = parts;
+    this.values = parts.writer.parts;
     this.#openedIndex = former === undefined ? log.committedIndex : former.#openedIndex;
     this.#term = former === undefined ? this.#termFromNow() : former.#term;
     this.turns =
@@ -106,9 +111,11 @@ export class StoreShard implements TransactionShard {
         checkOwned: parts.checkOwned,
         checkPart: (operations) => {
           checkPartLimits(operations);
+          parts.blobs.checkPart?.(operations);
           if (operations.some(({ type }) => type !== 'del')) log.checkGrowth?.();
           else log.checkDeletes?.();
         },
+        ended: this.values.settle,
         nextIndex: () => log.proposedIndex + 1,
         confirm: async () => {
           await committer.whenCommitted(log.proposedIndex);

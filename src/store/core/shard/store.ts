@@ -41,7 +41,7 @@ import type { EncodedValue, ValueStat } from '../../contract/index.ts';
 import { AroundLost, HoldingCursor, WaitingCursor } from '../../scans/index.ts';
 import { type BlobSink, ValueWriter } from '../../values/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
-import { isKeyList, notFound } from '../../writes/index.ts';
+import { isKeyList, notFound, type WriteOperation } from '../../writes/index.ts';
 import { BacklogReader, type LogBacklog } from '../apply/backlog-reader.ts';
 import type { StateListener } from '../apply/state-client.ts';
 import type { Backend, OpenState } from '../backend/backend.ts';
@@ -89,6 +89,8 @@ export interface StoreBlobs extends BlobSink {
   readSync(reference: BlobReference): Buffer;
   readStream(reference: BlobReference, range: ByteRange): AsyncIterable<Buffer>;
   stat(reference: BlobReference, key: Uint8Array): Promise<ValueStat>;
+  /** See StoreShardDeps. */
+  checkPart?(operations: readonly WriteOperation[]): void;
   /** Called with the large values that no readable version references any more. */
   unreferenced(blobs: readonly BlobReference[]): void;
   /** Rejects waiting writes, and acknowledges durable ones. Absent where a node owns the devices. */

@@ -4,47 +4,19 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.ts';
-import { FragmentUpkeep } from '../../../../src/cluster/replica/values/fragment-upkeep.ts';
-import type { LocalFragments } from '../../../../src/cluster/replica/values/local-fragments.ts';
-import { unnamedAt } from '../../../../src/cluster/router/values/routed-values.ts';
 import { unmetered } from '../../../../src/runtime/background/index.ts';
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.ts';
 import { limits } from '../../../../src/runtime/config/index.ts';
-import { EventLog } from '../../../../src/runtime/events/index.ts';
-import { type Clock, keepProcessAlive } from '../../../../src/runtime/io/index.ts';
-import { MetricsArena } from '../../../../src/runtime/telemetry/index.ts';
-import { defineRepairMetrics } from '../../../../src/storage/blob/index.ts';
-import { backgroundOn } from '../../../doubles/index.ts';
-import { pass, virtualClock, virtualTimers } from '../../../fixtures/virtual-runtime.ts';
+import { keepProcessAlive } from '../../../../src/runtime/io/index.ts';
+import { pass, virtualClock } from '../../../fixtures/virtual-runtime.ts';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../worlds/embedded.ts';
+import { counts, fragmentsOf, upkeepOf } from './fragments.ts';
 
 const release = keepProcessAlive();
 test.after(release);
 
 const key = bytes('{k}:film');
 const value = Buffer.alloc(9 * MiB, 'frames');
-
-function fragmentsOf(store: ClusterStore): LocalFragments[] {
-  return store.cluster.nodes.map((node) => must(node, 'it runs').largeValues.fragments);
-}
-
-function counts(store: ClusterStore): number[] {
-  return fragmentsOf(store).map(({ opened }) => opened?.devices[0]?.fragments ?? 0);
-}
-
-function upkeepOf(store: ClusterStore, fragments: LocalFragments, clock: Clock, spared = 0) {
-  return new FragmentUpkeep({
-    fragments,
-    replacedBytesMax: () => spared,
-    unnamed: (values) => unnamedAt(store.leaders, values),
-    clock,
-    events: new EventLog(clock),
-    timers: virtualTimers,
-    metrics: defineRepairMetrics(new MetricsArena(), 'test'),
-    background: backgroundOn({ clock, timers: virtualTimers }),
-    scrubBytesPerSecond: MiB,
-  });
-}
 
 async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await holds())) await pass(5);
