@@ -56,7 +56,7 @@ function untagged(tag: string, content: unknown): unknown {
   const isPair = (entry: unknown) => Array.isArray(entry) && entry.length === 2;
   if (tag === '$undefined') return undefined;
   if (tag === '$bigint' && /^-?\d+$/.test(text ?? '')) return BigInt(String(text));
-  if (tag === '$number' && /^(?:NaN|-?Infinity)$/.test(text ?? '')) return Number(text);
+  if (tag === '$number' && String(Number(text)) === text) return Number(text);
   const date = tag === '$date' ? parseIsoDate(text ?? '') : null;
   if (date !== null) return date;
   if (tag === '$bytes' && Buffer.from(text ?? '', 'base64').toString('base64') === text) {

@@ -33,6 +33,11 @@ test('a spreadsheet finds neither a formula nor a number in a string', async () 
     ['a;=1+1', "a;'=1+1"],
     ['a\n=1+1', `"a\n'=1+1"`],
     [-1.5, '-1.5'],
+    [99_999_999_999, '99999999999'],
+    ...[4006381333931, 52.5200066012, 1e-7].map((long): [number, string] => [
+      long,
+      `"{""$number"":""${long}""}"`,
+    ]),
     [false, 'false'],
     [null, 'null'],
     [new Date(0), '1970-01-01T00:00:00.000Z'],

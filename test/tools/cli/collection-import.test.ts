@@ -16,17 +16,58 @@ async function imported(input: string | Buffer, flags = '', machine = new Machin
   const { records } = await machine.use(async (db) =>
     (await db.collection('c', { key: ['id'] })).page(),
   );
-  // Most inputs here are written without their last line end.
-  const err = outcome.err.replace(/^line .* has no line end;.*\n/m, '');
-  return { ...outcome, err, mayBeCut: err !== outcome.err, records };
+  return { ...outcome, records };
 }
 
-test('a table without its last line end may be cut off', async () => {
-  const ends = await Promise.all(['', '\n'].map((end) => imported(`id,price\n1,15${end}`)));
-  assert.equal(
-    ends.map(({ mayBeCut }) => mayBeCut),
-    [true, false],
-  );
+test('lines may end in several ways, and the last needs no end', async () => {
+  const records = ['1', '2', '3'].map((id) => ({ id, v: 'a' }));
+  const forms: [input: string, flags?: string][] = [
+    ['id,v\n1,a\r\n2,"a"\r3,a'],
+    ['id,v\r\n1,a\r\n2,"a"\n3,a\r\n\n'],
+    ['id,v\n\ufeff"1",a\r\n\ufeff2,a\r\n3,a\r\n'],
+    ['id\tv\n1\ta\r\n2\ta\n3\ta\r\n', '--quoting none'],
+    ['id\tv\r\n1\ta\n2\ta\r\n3\ta', '--quoting backslash'],
+  ];
+  for (const [input, flags] of forms) {
+    const outcome = await imported(input, flags);
+    assert.equal([outcome.exit, outcome.err, outcome.records], [0, '', records], input);
+  }
+  assert.match((await imported('id\tv\r1\ta\r', '--quoting none')).err, 'LF or CRLF');
+});
+
+test('the row labels of pandas and R are the field index', async () => {
+  for (const input of [',id\noak,1\n7,2\n', '"","id"\n"oak",1\n"7",2\n']) {
+    const { records, err } = await imported(input);
+    assert.equal(
+      records,
+      [
+        { index: 'oak', id: '1' },
+        { index: '7', id: '2' },
+      ],
+      err,
+    );
+  }
+});
+
+test('no flag stores a number that a spreadsheet has shortened', async () => {
+  const shortened = /line 2: .*spreadsheet shortens/;
+  for (const type of ['number', 'bigint', 'json', 'jsonb', 'string']) {
+    await assertValue('id,v,$expiresMs\n1,4.00638E+12,', `--types v:${type}`, shortened);
+    if (type !== 'string') await assertValue('id,v\n1,4.00638E+12', `--types v:${type}`, shortened);
+  }
+  await assertValue('id;v\n1;4,00638E+12', '--types v:number --decimal comma', shortened);
+  await assertValue('id,v,$expiresMs\n1,a,1.79954E+12', '', shortened);
+  await assertValue('id,v,$expiresMs\n1,a,TRUE', '', /line 2: .*expiresMs/);
+  await assertValue('id,v\n1,4.00638e+12', '--types v:number', 4.00638e12);
+  assert.match((await imported('id,v\n1,4.00638E+12')).err, shortened);
+});
+
+test('an error of JSON has advice in place of the words of a parser', async () => {
+  for (const input of ['{"id":1,}\n', '[\n{"id":1,}]', "[\n{'id':1}]"])
+    assert.match(
+      (await imported(input)).err,
+      /line \d.*(?:JSON|malformed); check its double quotes/,
+    );
 });
 
 test('every form of a table gives the same records', async () => {
@@ -103,7 +144,7 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['1e-400', 'number', /lose digits/],
     ['0.0e5', 'number', 0],
     ['-Infinity', 'number', -Infinity],
-    ['1.23457E+18', 'bigint', /all of its digits/],
+    ['1.23457e+18', 'bigint', /all of its digits/],
     ['NULL', 'date', /add --null 'NULL'/],
     ['"NULL"', 'date --null NULL', null],
     ['"NULL"', 'string --null NULL', 'NULL'],
@@ -131,7 +172,8 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['{"$set":[1,1]}', 'jsonb --quoting none', { $set: [1, 1] }],
     ['{"$regex":"^a"}', 'json --quoting none', /type jsonb/],
     ['['.repeat(9_000) + ']'.repeat(9_000), 'jsonb', /line 2/],
-    ['a\r\\nb\r\n', 'string --quoting backslash', 'a\r\nb\r'],
+    ['a\r\\nb\r\n', 'string --quoting backslash', 'a\r\nb'],
+    ['a\\\r\nb', 'string --quoting backslash', 'a\r\nb'],
   ];
   for (const [cell, type, wanted] of rows)
     await assertValue(`id;v\n1;${cell}`, `--types v:${type}`, wanted);
@@ -143,7 +185,8 @@ test('an export that a spreadsheet has saved needs the types of changed cells', 
     ['19,9', '--types v:number --decimal comma', 19.9],
     ['1.234', '--types v:number --decimal comma', 1234],
     ['1.2.2030', '--types v:date --date-order dmy', new Date('2030-02-01')],
-    ['8.80123E+12', '', /no value of an export/],
+    ['8.80123E+12', '', /spreadsheet shortens/],
+    ['"{""$number"":""4006381333931""}"', '--types v:string', '4006381333931'],
     ['WAHR', '', /true or false/],
     ["'WAHR", '', 'WAHR'],
     ['null', '--types v:string', null],
@@ -281,12 +324,10 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['id\tv\n1\ta\n2\t"b\n3\tc"', /line 3 to line 4: .*look like rows.*--quoting none/, 1],
     ['id\tv\tw\n1\t"cut\n2\ta\tb\n3\t5"\tb', /line 2 to line 4: .*look like rows/, 0],
     ['{"id":1}\n{"id":9007199254740993}', /line 2: .*--types id:bigint/, 1],
-    ['id,v\n1,a\n2,do not\rship\n', /line 3: a line ends otherwise/, 1],
-    ['id,v\n1,a\n2,fine\r\n3,c\n', /line 3: a line ends otherwise/, 1],
-    ['id,v\n1,a\n2,"b"\r\n', /line 3: .*lines must end alike/, 1],
-    ['id,"v\nw"\r\n1,a\r\n2,do not\nship\r\n', /line 4: a line ends otherwise/, 1],
-    ['\ufeffid,v\n1,a\n\ufeffid,v\n2,b', /line 3: .*byte order mark/, 1],
-    ['\ufeff"id",v\n1,a\n\ufeff"id",v\n2,b', /line 3: .*byte order mark/, 1],
+    ['id,v\n1,a\n2,do not\rship\n', /line 4: .*line 3 was not stored/, 1],
+    ['id,"v\nw"\r\n1,a\r\n2,do not\nship\r\n', /line 5: .*line 4 was not stored/, 1],
+    ['\ufeffid,v\n1,a\n\ufeffid,v\n2,b', /line 3: .*repeats the header/, 1],
+    ['\ufeff"id",v\n1,a\n\ufeff"id",v\n2,b', /line 3: .*repeats the header/, 1],
     ['id,v,$expiresMs\n1,1970-01-01T00:00:00.1234Z,', /line 2: .*no value of an export/, 0],
     ['id,v\n1,a\n,total', /line 3: the key id is empty/, 1],
     [Buffer.from('id,v\n1,a\n2,é', 'latin1'), /line 3.*--charset/, 1],
@@ -347,10 +388,11 @@ test('a record without a known end stops the import, also with --skip-invalid', 
     ...[...badRows, `2","a${inner}b"`, '"2"x,b', ' "2,b', `2,${long}`].map(
       (bad): [string, 3, string] => [table(bad), 3, '--quoting double'],
     ),
-    ...['2,"b\n5,6"', '2,5" disk', '2,"a\\",b"', `2,"a\\",b${inner}"`, '2,b\r5,c'].map(
-      (bad): [string, 3] => [table(bad), 3],
-    ),
-    ['id\tv\r\n1\ta\r\n2\tb\nc\r\n', 3, '--quoting none'],
+    ...['2,"b\n5,6"', '2,5" disk', '2,"a\\",b"', `2,"a\\",b${inner}"`].map((bad): [string, 3] => [
+      table(bad),
+      3,
+    ]),
+    ['id\tv\r\n1\ta\r\n2\tb\nc\r\n', 4, '--quoting none'],
     ...['{"id":"2', '{"id":"2","v":[', '{"id":"é","v":', '],"v":[', '{"v":"5" }","w":['].map(
       (bad): [string, 2] => [lines(`${bad}\n{"id":"1","v":"inner"}\n]}`), 2],
     ),

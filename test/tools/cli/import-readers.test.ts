@@ -39,7 +39,7 @@ test('the cells of CSV come back as they were written', async () => {
       const written = table.map((cells) => cells.map(writers[quoting]));
       const lines = written.map((cells) => cells.join(',') + lineBreak);
       const input = chunksOf(Buffer.from(lines.join(''), 'latin1'), lengths);
-      const dialect = { delimiter: ',', isSpaced: false, quoting, lineBreak };
+      const dialect = { delimiter: ',', isSpaced: false, quoting };
       const rows = await Array.fromAsync(csvRows(input, dialect, 1));
       assert.equal(
         rows.map(({ line, cells }) => [line, cells]),

@@ -14,6 +14,7 @@ import { isUtf8 } from 'node:buffer';
 import { bufferOf, messageOf, ThemisError, usageError } from '../../../runtime/base/index.ts';
 import { checkUserKey } from '../../../storage/state/index.ts';
 import { checkKey, isTime } from '../../../store/writes/index.ts';
+import { syntaxAdvice } from './text-lines.ts';
 
 export const exportHeader = { themis: 'export', format: 1 };
 
@@ -97,9 +98,8 @@ export function parseObject(text: string): Record<string, unknown> {
   let read: unknown;
   try {
     read = JSON.parse(text);
-  } catch (error) {
-    // V8 names the position, or quotes the characters around it.
-    throw wrong(`is no JSON (${messageOf(error)})`);
+  } catch {
+    throw wrong(`is no JSON; ${syntaxAdvice}`);
   }
   if (typeof read === 'object' && read !== null && !Array.isArray(read)) return { ...read };
   throw wrong('is no JSON object such as {"key": "a", "value": "b"}');

@@ -18,6 +18,8 @@ export type TextLine =
     }
   | { readonly kind: 'broken'; readonly number: number; readonly fault: string };
 
+export const syntaxAdvice = 'check its double quotes, commas and brackets';
+
 /** Takes one character for each byte. Null for invalid UTF-8. */
 export function utf8Text(bytes: string): string | null {
   if (!/[\x80-\xff]/.test(bytes)) return bytes;

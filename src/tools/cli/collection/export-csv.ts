@@ -36,7 +36,7 @@ export async function exportCsv(
     const cells = columns.map((field) =>
       Object.hasOwn(record, field) ? cellOf(record[field]) : '',
     );
-    rows.push([...cells, String(found.expiresMs ?? '')]);
+    rows.push([...cells, found.expiresMs === undefined ? '' : cellOf(found.expiresMs)]);
     characters += cells.reduce((sum, cell) => sum + cell.length + 1, 0);
     if (characters < writeCharacters) continue;
     characters = 0;

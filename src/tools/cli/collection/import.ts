@@ -204,8 +204,6 @@ async function addCsv(running: RunningImport, input: PeekedInput): Promise<void>
     // A spreadsheet may have changed the types of an export.
     target = await add(running, target, imported, false);
   }
-  if (location !== '' && input.lacksLineEnd())
-    note(`${location} has no line end; if the file is cut off, so is its last cell`);
 }
 
 /** Returns the target for the next record. */

@@ -26,6 +26,8 @@ export interface CsvHeader {
 /** A header of one column gets the first. Databases that write no quotes write tabs. */
 const usualDelimiters = { quoted: [',', ';', '\t', '|'], bare: ['\t', ',', ';', '|'] };
 const headerLineMax = 20;
+/** pandas and R write the labels of rows in a first column without a name. pandas calls it so. */
+const labelField = 'index';
 /** The line below the header of a table whose cells are padded. */
 const ruler = /^(?=.*[|+])(?=.*---)[-+|:\s]+$/;
 
@@ -39,7 +41,6 @@ export function findHeader(
   if (given !== null && !/^[\t !#-~]$/.test(given))
     throw usageError('--delimiter needs one ASCII character');
   const text = head.toString('latin1');
-  const lineBreak = text.match(anyLineBreak)?.[0] ?? '\n';
   const lines = text.split(/(?<=\n|\r(?!\n))/, headerLineMax);
   const usual = usualDelimiters[hasQuotes(quoting) ? 'quoted' : 'bare'];
   for (const [titleLines, line] of lines.entries()) {
@@ -48,7 +49,7 @@ export function findHeader(
     const readings = (given === null ? usual : [given]).map((delimiter) => {
       const behind = line.split(delimiter).slice(1);
       const isSpaced = delimiter !== ' ' && behind.every((part) => part.startsWith(' '));
-      const dialect = { delimiter, isSpaced: isSpaced && behind.length > 0, quoting, lineBreak };
+      const dialect = { delimiter, isSpaced: isSpaced && behind.length > 0, quoting };
       return { dialect, cells: firstRow(text.slice(titleBytes), dialect) };
     });
     // With another delimiter, a tab beside the only name would pass for a space.
@@ -60,6 +61,10 @@ export function findHeader(
         );
       const names = cells.map((cell) => utf8Text(cell) ?? cell);
       const columns = isExport ? names.slice(0, -1).map(fieldOfColumn) : spelledAsKey(names, key);
+      const label = lines[titleLines + 1]?.split(dialect.delimiter, 1)[0] ?? '';
+      const isLabelled = /[^\d"\s]/.test(label) || key.includes(labelField);
+      const hasLabels = isLabelled && !isExport && columns[0] === '' && filled(cells) > 0;
+      if (hasLabels && !columns.includes(labelField)) columns[0] = labelField;
       if (!key.every((field) => columns.includes(field))) continue;
       // Below a full row, this is a record that happens to have the name of the key.
       const full = Math.max(2, filled(cells));
@@ -68,6 +73,8 @@ export function findHeader(
       if (twice !== undefined) throw usageError(`two columns are named ${twice}; rename one`);
       if (ruler.test(lines[titleLines + 1] ?? ''))
         throw usageError('the input is a table that is drawn for reading; write it as CSV or JSON');
+      if (!hasQuotes(quoting) && cells.some((cell) => /\r./.test(cell)))
+        throw usageError(`with --quoting ${quoting}, lines must end with LF or CRLF`);
       cells.forEach(decodedCell);
       return { dialect, columns, isExport, titleLines, titleBytes };
     }

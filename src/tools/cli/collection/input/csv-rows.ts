@@ -2,8 +2,7 @@
  * Reads the rows of CSV with csv-parse. A cell has one character for each byte, so that the caller
  * finds invalid UTF-8.
  *
- * Invariant: no row follows broken quoting or a stray line break, since the next lines may be the
- * text of a cell.
+ * Invariant: no row follows broken quoting, since the next lines may be the text of a cell.
  */
 import { CsvError, type InfoField, type Options, parse } from 'csv-parse';
 import { usageError } from '../../../../runtime/base/index.ts';
@@ -25,8 +24,6 @@ export interface CsvDialect {
   /** One space after a delimiter is no part of the cell. */
   readonly isSpaced: boolean;
   readonly quoting: Quoting;
-  /** The line break that ends the first line. */
-  readonly lineBreak: string;
 }
 
 export interface CsvRow {
@@ -42,22 +39,22 @@ export interface CsvRow {
 export const anyLineBreak = /\r\n?|\n/g;
 export const plainQuotesAdvice = 'if quotes are plain characters, add --quoting none or backslash';
 export const escapedQuotesAdvice = 'if a backslash precedes each quote, add --quoting escaped';
-export const joinedFiles = 'the row begins with a byte order mark; import joined files one by one';
-const strayLineBreak =
-  'a line ends otherwise than the header; end all lines alike, and quote or escape a line break in a cell';
 
 const faults: Partial<Record<CsvError['code'], string>> = {
   CSV_QUOTE_NOT_CLOSED: `a quote never ends; ${plainQuotesAdvice}`,
   CSV_MAX_RECORD_SIZE: `the row has more than ${recordTextBytesMax} bytes`,
-  CSV_INVALID_ARGUMENT: strayLineBreak,
 };
 const endsWithEscape = /(?<!\\)(?:\\\\)*\\$/;
+/** Formats without quotes write the carriage return of a value bare. */
+const lineEnds = { quoted: ['\r\n', '\n', '\r'], bare: ['\r\n', '\n'] };
 
-/** The parser takes the line break that ends the first row for all rows. */
 export function parserOptions({ delimiter, isSpaced, quoting }: CsvDialect): Options {
+  const ends = lineEnds[hasQuotes(quoting) ? 'quoted' : 'bare'];
   return {
     encoding: 'latin1',
     delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter,
+    // A file that was appended to another brings its byte order mark.
+    record_delimiter: [...ends.map((end) => `${end}\xef\xbb\xbf`), ...ends],
     quote: hasQuotes(quoting) ? '"' : false,
     escape: quoting === 'escaped' ? '\\' : '"',
     relax_column_count: true,
@@ -73,7 +70,7 @@ export async function* csvRows(
   const collector = new RowCollector(dialect, firstLine);
   const parser = parse({
     ...parserOptions(dialect),
-    raw: dialect.quoting === 'escaped',
+    raw: dialect.quoting === 'escaped' || dialect.quoting === 'backslash',
     max_record_size: recordTextBytesMax,
     cast: (cell, field) => collector.add(cell, field),
   });
@@ -91,17 +88,12 @@ export async function* csvRows(
   yield* rows;
 }
 
-function faultOf({ code, field }: CsvError, quoting: Quoting): string {
-  if (field === '\ufeff') return joinedFiles;
-  if (/[\r\n]/.test(String(field))) return strayLineBreak;
-  const end = code === 'CSV_INVALID_CLOSING_QUOTE' ? '; all lines must end alike' : '';
+function faultOf({ code }: CsvError, quoting: Quoting): string {
   const rule =
     quoting === 'escaped'
       ? 'escape its own; if it doubles them, use --quoting double'
       : `double its own; ${escapedQuotesAdvice}`;
-  return (
-    faults[code] ?? `a cell with a quote must be in quotes, and ${rule}; ${plainQuotesAdvice}${end}`
-  );
+  return faults[code] ?? `a cell with a quote must be in quotes, and ${rule}; ${plainQuotesAdvice}`;
 }
 
 /** The parser's records do not show which cells had quotes, and it counts a quoted CRLF twice. */
@@ -109,8 +101,8 @@ class RowCollector {
   readonly rows: CsvRow[] = [];
   nextLine: number;
   readonly #dialect: CsvDialect;
-  /** A backslash has escaped the delimiter or line break after the last cell. */
-  #isContinued = false;
+  /** The delimiter or line break after the last cell, if a backslash has escaped it. */
+  #escaped = '';
   #rawLength = 0;
 
   constructor(dialect: CsvDialect, firstLine: number) {
@@ -119,10 +111,10 @@ class RowCollector {
   }
 
   add(parsed: string, field: InfoField): null {
-    const { delimiter, quoting, lineBreak } = this.#dialect;
+    const { quoting } = this.#dialect;
     const isFirst = field.index === 0;
     const cell = quoting === 'escaped' ? this.#withBackslashes(parsed, field) : parsed;
-    if (isFirst && !this.#isContinued) {
+    if (isFirst && this.#escaped === '') {
       const line = this.nextLine;
       this.rows.push({ line, lastLine: 0, cells: [], quoted: [], bytes: 0 });
     }
@@ -131,16 +123,15 @@ class RowCollector {
     if (field.quoting) {
       row.quoted.push(row.cells.length);
       this.nextLine += cell.match(anyLineBreak)?.length ?? 0;
-    } else if (cell.includes('\n') || (hasQuotes(quoting) && cell.includes('\r'))) {
-      // Formats without quotes write the carriage return of a value bare.
-      throw new CsvError('CSV_INVALID_ARGUMENT', '');
     }
-    const begun = this.#isContinued ? row.cells.pop() + (isFirst ? lineBreak : delimiter) : '';
+    const begun = this.#escaped && row.cells.pop() + this.#escaped;
     row.cells.push(begun + cell);
     row.lastLine = this.nextLine - 1;
     row.bytes += cell.length + 1;
     if (row.bytes > recordTextBytesMax) throw new CsvError('CSV_MAX_RECORD_SIZE', '');
-    this.#isContinued = quoting === 'backslash' && endsWithEscape.test(cell);
+    const isContinued = quoting === 'backslash' && endsWithEscape.test(cell);
+    // The raw text ends with the first character after the cell.
+    this.#escaped = isContinued ? String(field.raw).slice(-1).replace('\r', '\r\n') : '';
     return null;
   }
 

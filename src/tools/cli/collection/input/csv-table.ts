@@ -14,13 +14,18 @@ import {
   csvRows,
   escapedQuotesAdvice,
   hasQuotes,
-  joinedFiles,
   plainQuotesAdvice,
   type Quoting,
 } from './csv-rows.ts';
 import { type Doubt, type FieldTypes, type ImportedFields, isTextType } from './field-types.ts';
 import { isNullWord, nullAdvice } from './null-words.ts';
-import { expiryColumn, textOfCell, valueOfCell } from './sheet-cells.ts';
+import {
+  expiryColumn,
+  isShortened,
+  shortenedAdvice,
+  textOfCell,
+  valueOfCell,
+} from './sheet-cells.ts';
 import type { PeekedInput } from './utf8-input.ts';
 
 interface CsvReading {
@@ -46,7 +51,6 @@ const escapes: Readonly<Record<string, string>> = {
   v: '\v',
   Z: '\x1a',
 };
-const byteOrderMark = '\xef\xbb\xbf';
 const mergedRows = 'a cell spans lines that look like rows';
 
 export class CsvTable {
@@ -146,7 +150,6 @@ export class CsvTable {
       doubt('skipped, since all cells are empty');
       return null;
     }
-    if (cells[0]?.startsWith(byteOrderMark) && row.quoted[0] !== 0) throw usageError(joinedFiles);
     const fault = this.#faultOfLength(cells.length);
     if (fault !== null) throw usageError(fault);
     if (cells.every((cell, at) => cell.trim() === this.#headerRow.cells[at]?.trim()))
@@ -179,7 +182,7 @@ export class CsvTable {
     const expiry = cells.at(-1);
     return {
       record: types.applyTo(Object.fromEntries(fields), { dialect, doubt }),
-      expiresMs: expiry ? Number(expiry) : undefined,
+      expiresMs: expiry ? (valueOfCell(expiry, expiryColumn) as number) : undefined,
     };
   }
 
@@ -188,6 +191,7 @@ export class CsvTable {
     const { types, doubt } = this.#reading;
     const { dialect } = this.header;
     const type = types.typeOf(name);
+    if (isShortened(cell, true) || cell.startsWith('{"$number"')) return valueOfCell(cell, name);
     if (type === 'string' && cell !== 'null') return textOfCell(cell);
     if (type !== undefined && /^-?\d/.test(cell)) return cell;
     const isRegional = dialect.delimiter !== ',' || types.hasDecimalComma;
@@ -207,6 +211,10 @@ export class CsvTable {
     const cell = decodedCell(cells[at] as string);
     const isQuoted = quoted.includes(at);
     if (this.#nulls?.includes(cell) && !(isQuoted && isText)) return null;
+    if (isShortened(cell, false)) {
+      if (!isText) throw usageError(`${column} is ${cell}, ${shortenedAdvice}`);
+      doubt(`${column} has a string such as 1.2E+12, ${shortenedAdvice}`);
+    }
     const isEscaped = this.header.dialect.quoting === 'backslash';
     if (isEscaped && cell === '\\N') return null;
     if (this.#nulls === null && !isQuoted && isNullWord(cell) && isText)

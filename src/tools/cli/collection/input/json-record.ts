@@ -1,6 +1,7 @@
 /** Parses a record from tagged JSON, or from MongoDB's Extended JSON of versions 1 and 2. */
 import type { ExportedDefinition } from '../../../../modules/collection/index.ts';
-import { fromTagged, messageOf, toTagged, usageError } from '../../../../runtime/base/index.ts';
+import { fromTagged, toTagged, usageError } from '../../../../runtime/base/index.ts';
+import { syntaxAdvice } from '../../backup/text-lines.ts';
 import { belowMilliseconds } from './date-text.ts';
 import { isShortest, isWhole, keepsDigits } from './number-digits.ts';
 
@@ -108,8 +109,8 @@ export function parsePlainJson(text: string, long: LongNumbers, types?: StatedTy
   let json: unknown;
   try {
     json = JSON.parse(text, needsSource ? rawIfNumber : undefined);
-  } catch (error) {
-    throw usageError(`that is no JSON (${messageOf(error)})`);
+  } catch {
+    throw usageError(`that is no JSON; ${syntaxAdvice}`);
   }
   return needsSource ? withNumbers(json, [], long, types) : json;
 }

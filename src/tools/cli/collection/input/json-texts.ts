@@ -3,8 +3,8 @@
  * syntax and locates each record. `JSON.parse` reads the record's text, which has all its digits.
  */
 import { JSONParser, type ParsedTokenInfo, TokenType } from '@streamparser/json';
-import { latin1, messageOf } from '../../../../runtime/base/index.ts';
-import { type TextLine, textLine } from '../../backup/text-lines.ts';
+import { isThemisError, latin1, usageError } from '../../../../runtime/base/index.ts';
+import { syntaxAdvice, type TextLine, textLine } from '../../backup/text-lines.ts';
 import { depthMax } from './json-record.ts';
 import { charsetAdvice, type InputChunks, recordTextBytesMax } from './utf8-input.ts';
 
@@ -39,11 +39,12 @@ class RecordFinder {
       if (chunk === null) this.#parser.end();
       else this.#parser.write(chunk);
       if (this.#bytes.length > recordTextBytesMax)
-        throw new RangeError(`a record has more than ${recordTextBytesMax} bytes`);
+        throw usageError(`a record has more than ${recordTextBytesMax} bytes`);
     } catch (error) {
       // The parser decodes strings with a TextDecoder.
-      const cause = error instanceof TypeError ? charsetAdvice : messageOf(error);
-      const fault = `has JSON that is ${chunk === null ? 'cut off' : `malformed (${cause})`}`;
+      const advice = error instanceof TypeError ? charsetAdvice : syntaxAdvice;
+      const cause = isThemisError(error) ? error.message : advice;
+      const fault = `has JSON that is ${chunk === null ? 'cut off' : `malformed; ${cause}`}`;
       this.#found.push({ kind: 'broken', number: this.#line, fault });
     }
     const isSound = this.#found.at(-1)?.kind !== 'broken';
@@ -56,7 +57,7 @@ class RecordFinder {
     const closes = token === TokenType.RIGHT_BRACE || token === TokenType.RIGHT_BRACKET;
     if (this.#depth === 0) this.#recordDepth = token === TokenType.LEFT_BRACKET ? 1 : 0;
     if (this.#depth <= this.#recordDepth) this.#moveTo(offset);
-    if (opens && ++this.#depth > depthMax) throw new RangeError('it is nested too deeply');
+    if (opens && ++this.#depth > depthMax) throw usageError('it is nested too deeply');
     if (closes) this.#depth--;
     if (opens || this.#depth !== this.#recordDepth || token === TokenType.COMMA) return;
     // A value that is no object is passed on, to be refused as a record.

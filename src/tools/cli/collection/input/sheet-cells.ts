@@ -4,6 +4,7 @@
  *   (empty)                       the record lacks the field
  *   Ada   '01234   '=1+1   '      strings; an apostrophe keeps a spreadsheet from converting them
  *   2030-01-01T00:00:00.000Z      a date
+ *   {"$number":"4006381333931"}   a number that a spreadsheet would shorten
  *   7   true   null   [1,2]       any other value, as tagged JSON
  */
 import { parseIsoDate, toTagged, usageError } from '../../../../runtime/base/index.ts';
@@ -25,12 +26,31 @@ const convertedWords = [jsonWord, foreignBoolean, monthAndNumber, wordAndNumbers
 const innerFormula = /([;\t\r\n])(?=[ '"]*[=+@-])/g;
 const guardedFormula = /([;\t\r\n])'(?=[ '"]*[=+@-])/g;
 
+/** Excel saves at most 11 characters of a number, beside its sign. */
+const keptNumber = /^-?[\d.]{1,11}$/;
+
+export const shortenedAdvice =
+  'as a spreadsheet shortens a long number; take its digits from the original, or if it is ' +
+  'exact, write a small e';
+
+/**
+ * An export has no capital E. In other files, only the shortened form of 12 to 22 digits counts,
+ * which identifiers and times have.
+ */
+export function isShortened(cell: string, isExport: boolean): boolean {
+  const form = isExport
+    ? /^-?\d(?:[.,]\d+)?E[+-]\d+$/
+    : /^-?\d(?:[.,]\d{1,5})?E\+(?:1[1-9]|2[01])$/;
+  return form.test(cell.trim());
+}
+
 export function cellOf(value: unknown): string {
   return unguardedCell(value).replace(innerFormula, "$1'");
 }
 
 function unguardedCell(value: unknown): string {
   if (value instanceof Date) return value.toISOString();
+  if (typeof value === 'number' && !keptNumber.test(`${value}`)) return `{"$number":"${value}"}`;
   if (typeof value !== 'string') return JSON.stringify(toTagged(value));
   const isPlain = wordStart.test(value) && !convertedWords.some((form) => form.test(value));
   return isPlain ? value : `'${value}`;
@@ -50,7 +70,7 @@ export function valueOfCell(guarded: string, column: string): unknown {
   if (wordStart.test(cell) && !foreignBoolean.test(cell)) return cell;
   const date = parseIsoDate(cell);
   if (date !== null) return date;
-  // Not with a capital E, after which a spreadsheet has kept only six digits.
+  if (isShortened(cell, true)) throw usageError(`${column} is ${cell}, ${shortenedAdvice}`);
   if (/^(?:[[{]|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$)/.test(cell))
     return parseJson(cell, { isEscaped: true });
   const shown = JSON.stringify(cell.slice(0, 60));

@@ -9,8 +9,6 @@ export interface PeekedInput {
   readonly head: Buffer;
   /** The input from an offset in `head`. */
   readonly from: (offset: number) => InputChunks;
-  /** Call it when `from` has ended. */
-  lacksLineEnd(): boolean;
 }
 
 /** A record has at most 1 MiB, and JSON may take six characters for a byte. */
@@ -28,16 +26,11 @@ export async function peek(input: InputChunks): Promise<PeekedInput> {
     read = Buffer.concat([read, value]);
   }
   if (read.toString('utf8', 0, 3) === '\ufeff') read = read.subarray(3);
-  let lastByte = read.at(-1);
   const from = async function* (offset: number) {
     yield read.subarray(offset);
-    for await (const chunk of { [Symbol.asyncIterator]: () => iterator }) {
-      lastByte = chunk.at(-1) ?? lastByte;
-      yield chunk;
-    }
+    yield* { [Symbol.asyncIterator]: () => iterator };
   };
-  const lacksLineEnd = () => lastByte !== 0x0a && lastByte !== 0x0d;
-  return { head: read.subarray(0, headBytesMax), from, lacksLineEnd };
+  return { head: read.subarray(0, headBytesMax), from };
 }
 
 /**
