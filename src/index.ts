@@ -34,6 +34,7 @@ export {
   type RestoreReport,
   restore,
   type SagaList,
+  type SnapshotStat,
   type SublevelMethods,
   type SublevelOf,
   type SublevelWatchOptions,
@@ -45,6 +46,7 @@ export {
   type TransactionWriteOptions,
   type UpdateOptions,
   type ValueEntry,
+  type ValueStat,
   type Watch,
   type WatchOptions,
   type WithoutValues,
@@ -58,6 +60,7 @@ export type {
   OptionalBounds,
   PutStreamOptions,
   SignalOptions,
+  SnapshotKeyOptions,
   StreamOptions,
   Sublevel,
   ThemisSnapshot,
@@ -195,7 +198,7 @@ export type {
   StateRebuildReport,
   StoreContents,
   StoreStatus,
-  ValueStat,
+  ValueLayout,
 } from './store/contract/index.ts';
 export type { LeaseKind, OldestSnapshot } from './store/scans/index.ts';
-export type { Lifetime } from './store/writes/index.ts';
+export type { ByteSource, Lifetime } from './store/writes/index.ts';

@@ -39,8 +39,8 @@ export const immediateBugs: readonly PlantedBug[] = [
   {
     name: 'immediate: a condition holds for any version',
     file: 'src/store/writes/steps.ts',
-    find: 'version !== step.version',
-    replace: '(version === 0) !== (step.version === 0)',
+    find: 'version === step.version',
+    replace: '(version === 0) === (step.version === 0)',
     ...history,
   },
   {

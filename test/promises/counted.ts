@@ -47,6 +47,7 @@ const rows: Readonly<Record<string, Row>> = {
 const byOwner: Readonly<Record<string, string>> = {
   getSync: '',
   getEntry: 't',
+  stat: 't',
   'getEntry of a sublevel': 't',
   'put with a condition': 't',
   putVersioned: 't',

@@ -148,7 +148,7 @@ const timed = {
   promised: /./,
   isOfValue: true,
 };
-const conditional = { promised: /^(?!putStream|clear)/ };
+const conditional = { promised: /^(?!clear)/ };
 const conflict = 'THEMIS_VERSION_CONFLICT';
 const hex = (text: string) => Buffer.from(text).toString('hex');
 

@@ -7,12 +7,15 @@ import * as assert from 'uvu/assert';
 import {
   all,
   chunks,
+  del,
   failure,
   gate,
+  hourMs,
   large,
   MiB,
   numbered,
   outcome,
+  put,
   refused,
   type Topic,
   until,
@@ -61,6 +64,94 @@ export const streams: Topic = {
     }
   },
 
+  'a file that a form parser has cut leaves the old value': async ({ db, keys: [a] }) => {
+    await db.put(a, 'old');
+    for (const head of ['short', large]) {
+      const cut = Object.assign(Readable.from([head]), { truncated: true });
+      await refused('THEMIS_VALUE_TOO_LARGE', db.putStream(a, cut));
+    }
+    assert.is(await db.get(a), 'old');
+  },
+
+  'putStream takes a Blob, as often as it is given': async ({ db, keys: [a, b] }) => {
+    const file = new Blob(['one ', 'two']);
+    await Promise.all([db.putStream(a, file), db.putStream(b, file)]);
+    assert.equal(await db.getMany([a, b]), ['one two', 'one two']);
+  },
+
+  'the TTL of a stream begins at its end': async ({ db, keys: [a, b] }) => {
+    const expiryNow = async () => {
+      await db.put(b, '', { ttlMs: hourMs });
+      return (await db.getEntry(b))?.expiresMs ?? Number.NaN;
+    };
+    const source = stalled();
+    const streamed = db.putStream(a, source, { ttlMs: hourMs });
+    const atBegin = await expiryNow();
+    await until('time has passed', async () => (await expiryNow()) > atBegin + 20);
+    source.end();
+    await streamed;
+    assert.ok(Number((await db.stat(a))?.expiresMs) > atBegin + 10);
+  },
+
+  'the condition and the lease of a large stream are checked at its end': async ({
+    db,
+    prefix,
+  }) => {
+    const key = `${prefix}{video}`;
+    const lease = await db.lease(key);
+    const late = async (options: object, meanwhile: () => Promise<unknown>) => {
+      const source = stalled();
+      const streamed = outcome(db.putStream(key, source, options));
+      await meanwhile();
+      source.end(large);
+      return streamed;
+    };
+    const overtake = () => db.put(key, 'other');
+    assert.is(await late({ ifAbsent: true }, overtake), 'THEMIS_VERSION_CONFLICT');
+    const ifVersion = (await db.stat(key))?.version;
+    assert.is(await late({ ifVersion }, overtake), 'THEMIS_VERSION_CONFLICT');
+    const current = { ifVersion: (await db.stat(key))?.version, lease };
+    assert.is(await late(current, async () => undefined), 'ok');
+    assert.ok((await db.get(key)) === `begun${large}`);
+    await overtake();
+    assert.is(await late({ lease }, () => lease.release()), 'THEMIS_FENCED');
+    assert.is(await db.get(key), 'other');
+  },
+
+  'stat has the version and expiry of getEntry, and the length at a snapshot': async ({
+    db,
+    keys: [a, b],
+    takeSnapshot,
+  }) => {
+    for (const value of ['short', large]) {
+      await db.put(a, value, { ttlMs: hourMs });
+      const { version, expiresMs } = (await db.getEntry(a)) ?? {};
+      const { large: _, ...newest } = (await db.stat(a)) ?? { large: null };
+      assert.equal(newest, { bytes: value.length, version, expiresMs });
+      await using snapshot = await takeSnapshot(db);
+      assert.equal(await db.stat(a, { snapshot }), newest);
+      await db.put(a, 'replaced');
+      assert.equal(await db.stat(a, { snapshot }), { ...newest, version: undefined });
+      assert.is(await db.stat(b, { snapshot }), undefined);
+    }
+  },
+
+  'commit checks that a key exists, whatever its value': async ({ db, keys: [a, b] }) => {
+    const present = { type: 'check', key: a, ifPresent: true } as const;
+    const reasonOf = (...operations: object[]) =>
+      db.commit(wrong<[]>(operations)).then(
+        () => 'ok',
+        (error) => `${error.hints.reason} at ${error.hints.at}`,
+      );
+    assert.is(await reasonOf(put(b, 'v'), present), 'absent at 1');
+    assert.is(await db.get(b), undefined);
+    assert.is(await reasonOf(put(a, large), present), 'ok');
+    assert.is(await reasonOf(present), 'ok');
+    assert.is(await reasonOf(present, put(b, 'v')), 'ok');
+    assert.is(await reasonOf(del(a), present), 'absent at 1');
+    await refused(invalid, db.commit([wrong({ ...present, ifAbsent: true })]));
+  },
+
   'getStream refuses a closed snapshot': async ({ db, keys: [a], takeSnapshot }) => {
     await db.put(a, 'v');
     const snapshot = await takeSnapshot(db);
@@ -80,7 +171,8 @@ export const streams: Topic = {
     ] as const) {
       await db.putStream(a, source, { bytesMax: 3 });
       assert.equal([await db.get(a), await text(db.getStream(a))], [value, value]);
-      assert.equal(await db.stat(a), { bytes: Buffer.byteLength(value), large: null });
+      const stat = await db.stat(a);
+      assert.equal([stat?.bytes, stat?.large], [Buffer.byteLength(value), null]);
     }
   },
 

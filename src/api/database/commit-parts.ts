@@ -3,7 +3,13 @@ import { nameOf } from '../../protocols/transaction/index.ts';
 import { invalid } from '../../runtime/base/index.ts';
 import type { Clock } from '../../runtime/io/index.ts';
 import { checkUserKey } from '../../storage/state/index.ts';
-import { checkKey, expiryOf, type Lifetime, mayRepeatKey } from '../../store/writes/index.ts';
+import {
+  checkKey,
+  expiryOf,
+  type Lifetime,
+  mayRepeatKey,
+  someVersion,
+} from '../../store/writes/index.ts';
 import {
   type AnyLevel,
   callOptions,
@@ -31,6 +37,7 @@ export interface GivenOperation extends Lifetime {
   readonly keyEncoding?: string;
   readonly valueEncoding?: string;
   readonly ifAbsent?: boolean;
+  readonly ifPresent?: boolean;
   readonly ifVersion?: number;
   readonly by?: number;
   readonly min?: number;
@@ -42,7 +49,7 @@ export interface CommitKeyPart extends Lifetime {
   readonly key: Uint8Array;
   /** Of a put. */
   readonly value: Uint8Array | undefined;
-  /** The version that the key must have: 0 for no value, null for any. */
+  /** The version that the key must have: 0 for no value, `someVersion` for any value. Null if it has no condition. */
   readonly version: number | null;
   readonly isDefaultTtl: boolean;
   readonly by: number;
@@ -111,10 +118,7 @@ function keyPart(db: object, given: GivenOperation): LevelPart {
   checkKey(key);
   const value =
     type === 'put' ? ownStoredValue(level, given.value, given.valueEncoding) : undefined;
-  const version = expectedVersion(given);
-  if (type === 'check' && version === null) {
-    throw invalid('A check has no condition; give ifVersion, or ifAbsent: true.');
-  }
+  const version = type === 'check' ? checkedVersion(given) : expectedVersion(given);
   const { expiresMs, by = 1, min = -Infinity, max = Infinity } = given;
   if (type === 'increment') {
     checkAmount('by' in given ? given.by : by);
@@ -124,6 +128,15 @@ function keyPart(db: object, given: GivenOperation): LevelPart {
   const isDefaultTtl = given.ttlMs === undefined && expiresMs === undefined;
   const ttlMs = isDefaultTtl ? defaultTtl(level) : given.ttlMs;
   return { type, level, key, value, version, ttlMs, expiresMs, isDefaultTtl, by, min, max };
+}
+
+function checkedVersion(given: GivenOperation): number {
+  const version = expectedVersion(given);
+  const { ifPresent = false } = given;
+  if (ifPresent === false && version !== null) return version;
+  if (ifPresent === true && version === null) return someVersion;
+  const wanted = 'give one of ifVersion, ifAbsent: true and ifPresent: true';
+  throw invalid(`A check has no condition, or several; ${wanted}.`);
 }
 
 /** A bound that is `undefined` must not pass for none. */
@@ -164,8 +177,8 @@ function modulePart(db: object, given: GivenOperation): CommitPart | Promise<Com
 }
 
 /**
- * The last earlier write of each part's key, which decides the part's `ifAbsent` in place of the
- * store; null if no key is repeated. Throws THEMIS_CONFIG_INVALID for an order without a meaning.
+ * The last earlier write of each part's key, which decides its `ifAbsent` or `ifPresent`; null if
+ * no key is repeated. Throws THEMIS_CONFIG_INVALID for an order without a meaning.
  */
 export function earlierWrites(parts: readonly PlannedPart[]): (PlannedPart | undefined)[] | null {
   if (!mayRepeatKey(parts)) return null;
@@ -178,7 +191,8 @@ export function earlierWrites(parts: readonly PlannedPart[]): (PlannedPart | und
     if (part.type === 'module' ? part.writesKey : part.type !== 'check') written.set(name, part);
     if (last === undefined) continue;
     const named = `The key ${quotedKey(part.key)}`;
-    if (part.type === 'module' ? part.hasVersion : Number(part.version) > 0) {
+    const hasVersion = part.type === 'module' ? part.hasVersion : isExact(part.version);
+    if (hasVersion) {
       throw invalid(`${named} has an ifVersion after a write of this commit; give that first.`);
     }
     if (part.type !== 'check' && (part.type === 'increment') !== (last.type === 'increment')) {
@@ -188,4 +202,8 @@ export function earlierWrites(parts: readonly PlannedPart[]): (PlannedPart | und
     earlier[at] = last;
   }
   return earlier;
+}
+
+function isExact(version: number | null): boolean {
+  return version !== null && version !== 0 && version !== someVersion;
 }

@@ -17,6 +17,7 @@ import {
   type PlanGet,
   type RefusedCommand,
   type Step,
+  someVersion,
   stoppedClock,
 } from '../../store/writes/index.ts';
 import { additionOf, incrementRefused, quotedKey } from '../level/index.ts';
@@ -99,7 +100,9 @@ export class CommitPlan<Part extends PlannedPart = CommitPart> {
     const { type, key, value, version } = part;
     const earlier = this.#earlier?.[this.#ends.length];
     if (version !== null && earlier === undefined) steps.push({ type: 'check', key, version });
-    else if (version !== null && earlier?.type !== 'del') steps.push({ type: 'refuse', key });
+    else if (version !== null && (earlier?.type === 'del') !== (version === 0)) {
+      steps.push({ type: 'refuse', key });
+    }
     if (type === 'increment') steps.push(additionOf(part, part.by, clock, part.min, part.max));
     else if (type === 'del') steps.push({ type, key });
     else if (value !== undefined) {
@@ -127,7 +130,10 @@ export class CommitPlan<Part extends PlannedPart = CommitPart> {
       return refused('limit', `${named} would leave the range from ${step.min} to ${step.max}.`);
     }
     const error = step.type === 'refuse' ? step.error : undefined;
+    const part: PlannedPart | undefined = this.parts[at];
     if (error === undefined) {
+      const mustExist = part?.type === 'check' && part.version === someVersion;
+      if (mustExist) return refused('absent', `${named} has no value.`);
       const isChanged = step.type === 'check' && step.version > 0;
       if (isChanged) return refused('changed', `${named} has changed; read it again.`);
       return refused('exists', `${named} has a value.`);
@@ -135,7 +141,6 @@ export class CommitPlan<Part extends PlannedPart = CommitPart> {
     if (isThemisError(error, 'THEMIS_UNIQUE_CONFLICT'))
       return refused('unique', error.message, error);
     if (!isThemisError(error, 'THEMIS_VERSION_CONFLICT')) return error;
-    const part: PlannedPart | undefined = this.parts[at];
     const reason = part?.type === 'module' && part.hasVersion ? 'changed' : 'exists';
     return refused(reason, error.message, error);
   }

@@ -13,6 +13,7 @@ export type CommitKeyOperation<K = string, V = string> = WriteEncodings & { read
     | ({ readonly type: 'del' } & Omit<WriteConditions, 'lease'>)
     | { readonly type: 'check'; readonly ifVersion: number }
     | { readonly type: 'check'; readonly ifAbsent: true }
+    | { readonly type: 'check'; readonly ifPresent: true }
     // `{ ifVersion: entry?.version, ifAbsent: !entry }` has a condition in either case.
     | { readonly type: 'check'; readonly ifVersion: number | undefined; readonly ifAbsent: boolean }
     | CommitIncrement

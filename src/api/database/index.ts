@@ -39,6 +39,7 @@ export {
 } from './open-watch.ts';
 export { callInOrder, type KeyedWrite, ofOrderedCall, type WritePlan } from './ordered-call.ts';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.ts';
+export type { SnapshotStat, ValueStat } from './read-stat.ts';
 export { applicationView, ofCluster, RemoteThemis } from './remote-themis.ts';
 export type { ProgressOptions, RepairOptions } from './repair-methods.ts';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.ts';

@@ -57,7 +57,11 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
     delete: (key, hooks) => store.delete(keys.written(key), hooks),
     write: (operations, hooks) => store.write(keys.operations(operations), hooks),
     commands: commandsIn(keys, store.commands),
-    putStream: (key, source, expiresMs) => store.putStream(keys.written(key), source, expiresMs),
+    putStream: (key, source, terms) => {
+      const given = terms?.lease;
+      const lease = given && { name: keys.prefix + given.name, token: given.token };
+      return store.putStream(keys.written(key), source, { ...terms, lease });
+    },
     clear: (range, ...others) => store.clear(keys.range(range), ...others),
     getSync: (key, snapshot) => store.getSync(stored(key), snapshot),
     get: (key, snapshot) => store.get(stored(key), snapshot),

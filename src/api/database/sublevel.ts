@@ -20,7 +20,7 @@ import {
 } from '../../runtime/base/index.ts';
 import type { EncodingOption } from '../../runtime/config/index.ts';
 import { queueMicrotask } from '../../runtime/io/index.ts';
-import type { ValueStat } from '../../store/contract/index.ts';
+import type { ByteSource } from '../../store/writes/index.ts';
 import { checkTtl } from '../../store/writes/index.ts';
 import {
   type AnyLevel,
@@ -39,6 +39,7 @@ import {
   type PutStreamOptions,
   type RunningCalls,
   runOutside,
+  type SnapshotKeyOptions,
   type StreamOptions,
   shown,
   versionOfWrite,
@@ -63,6 +64,7 @@ import {
   type RangeOptions,
   type SpanArguments,
 } from './range-methods.ts';
+import type { SnapshotStat, ValueStat } from './read-stat.ts';
 import { type Transaction, updating } from './transaction.ts';
 import type { Watch } from './watch.ts';
 
@@ -109,12 +111,9 @@ export interface NestedSublevels {
 }
 
 interface ByteMethods<K> {
-  putStream(
-    key: K | Uint8Array,
-    source: AsyncIterable<Uint8Array | string>,
-    options?: PutStreamOptions,
-  ): Promise<void>;
+  putStream(key: K | Uint8Array, source: ByteSource, options?: PutStreamOptions): Promise<void>;
   getStream(key: K | Uint8Array, options?: StreamOptions): Readable;
+  stat(key: K | Uint8Array, options: SnapshotKeyOptions): Promise<SnapshotStat | undefined>;
   stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined>;
   approximateSize(
     start: K | Uint8Array,
@@ -317,7 +316,7 @@ export class ThemisSublevel<Parent, K, V>
 
   async putStream(
     key: K | Uint8Array,
-    source: AsyncIterable<Uint8Array | string>,
+    source: ByteSource,
     options?: PutStreamOptions,
   ): Promise<void> {
     return this.#root.putStream(key, source, this.#here(options));
@@ -327,8 +326,10 @@ export class ThemisSublevel<Parent, K, V>
     return this.#root.getStream(key, this.#here(options));
   }
 
-  async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
-    return this.#root.stat(key, this.#here(callOptions.newest.check(options)));
+  stat(key: K | Uint8Array, options: SnapshotKeyOptions): Promise<SnapshotStat | undefined>;
+  stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined>;
+  async stat(key: K | Uint8Array, options?: KeyOptions): Promise<SnapshotStat | undefined> {
+    return this.#root.stat(key, this.#here(callOptions.read.check(options)));
   }
 
   async approximateSize(...[first, end, options]: SpanArguments<K>): Promise<number> {

@@ -145,7 +145,7 @@ function inCommit(example: string, ...names: string[]): CallRow {
 
 const rows = {
   read,
-  /** Reads of the newest value: `getEntry`, `stat`, and the reads of a transaction. */
+  /** Reads of the newest value: `getEntry`, and the reads of a transaction. */
   newest: { ...read, refuses: noSnapshot },
   scan,
   /** Scans of a transaction. */
@@ -187,16 +187,12 @@ const rows = {
   },
   commitPut: inCommit("{ type: 'put', key, value }", 'value', 'valueEncoding', ...operationOptions),
   commitDel: inCommit("{ type: 'del', key }", ...conditions),
-  commitCheck: inCommit("{ type: 'check', key, ifVersion }", ...conditions),
+  commitCheck: inCommit("{ type: 'check', key, ifVersion }", ...conditions, 'ifPresent'),
   commitIncrement: inCommit(
     "{ type: 'increment', key, by, max }",
     ...['by', 'min', 'max', 'valueEncoding', ...lifetime],
   ),
-  putStream: {
-    ...write,
-    takes: { ...ofWrites, bytesMax: null },
-    refuses: noConditions,
-  },
+  putStream: { ...write, takes: { ...ofWrites, bytesMax: null } },
   clear,
   /** `clear` of a transaction. */
   newestClear: { ...clear, refuses: { ...noSnapshot, ...clear.refuses } },

@@ -18,6 +18,7 @@ import {
   keysOf,
   type Step,
   type StoreCommand,
+  someVersion,
   type WriteHooks,
 } from '../../store/writes/index.ts';
 import { isOptions, shown } from './call-options.ts';
@@ -55,7 +56,7 @@ export function expectedVersion({ ifVersion, ifAbsent }: CheckedConditions): num
   }
   if (ifVersion === undefined) return ifAbsent === true ? 0 : null;
   if (ifAbsent === true) throw invalid('ifVersion is beside ifAbsent; give only one of them.');
-  if (Number.isSafeInteger(ifVersion) && ifVersion > 0) return ifVersion;
+  if (Number.isSafeInteger(ifVersion) && ifVersion > 0 && ifVersion < someVersion) return ifVersion;
   throw invalid(`ifVersion is ${shown(ifVersion)}; give the number that getEntry returned.`);
 }
 

@@ -6,6 +6,7 @@ import type { ByteRange } from '../../storage/blob/index.ts';
 import type { Lifetime, SourceOptions } from '../../store/writes/index.ts';
 import type { BoundCheckOption } from './bound-types.ts';
 import type { LevelEncodings } from './built-in-encodings.ts';
+import type { WriteConditions } from './conditional-writes.ts';
 import type { AnyLevel, KeyOptions } from './levels.ts';
 import type { GivenRange } from './ranges.ts';
 import type { SignalOptions } from './signals.ts';
@@ -31,7 +32,15 @@ export interface StreamOptions extends ByteRange, KeyOptions {
   readonly snapshot?: AbstractSnapshot;
 }
 
-export interface PutStreamOptions extends Lifetime, SourceOptions, Omit<KeyOptions, 'signal'> {}
+export interface SnapshotKeyOptions extends KeyOptions {
+  readonly snapshot: AbstractSnapshot;
+}
+
+export interface PutStreamOptions
+  extends Lifetime,
+    WriteConditions,
+    SourceOptions,
+    Omit<KeyOptions, 'signal'> {}
 
 export interface ClearOptions extends GivenRange, ReadOptions, BoundCheckOption {
   readonly limit?: number;

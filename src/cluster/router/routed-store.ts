@@ -46,7 +46,7 @@ import type {
   SnapshotUse,
   StoreRouter,
   StoreSpace,
-  ValueStat,
+  ValueLayout,
 } from '../../store/contract/index.ts';
 import { SnapshotPins } from '../../store/scans/index.ts';
 import { noDevices, ValueWriter } from '../../store/values/index.ts';
@@ -59,8 +59,9 @@ import {
   notFound,
   type OrderedWrites,
   type SendSteps,
-  type StreamExpiry,
   type StreamSource,
+  type StreamTerms,
+  someVersion,
   stepBytes,
   type WriteHooks,
   type WriteLimits,
@@ -271,8 +272,8 @@ export class RoutedStore implements DataStore {
     });
   }
 
-  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void> {
-    return this.#writer.putStream(key, source, expiresMs, this);
+  putStream(key: Uint8Array, source: StreamSource, terms?: StreamTerms): Promise<void> {
+    return this.#writer.putStream(key, source, terms, this);
   }
 
   /**
@@ -354,7 +355,7 @@ export class RoutedStore implements DataStore {
     }
   }
 
-  stat(key: Uint8Array): Promise<ValueStat | undefined> {
+  stat(key: Uint8Array): Promise<ValueLayout | undefined> {
     return this.#followed.call(() => {
       return this.routeTo(this.shardOf(key)).leader.read((service) => service.stat(key));
     });
@@ -479,6 +480,7 @@ export class RoutedStore implements DataStore {
         this.#fitsSession(all) ? null : this.#writeAcross(all, this.#batches.called()),
       blobs: this.#values,
       timers: this.#deps.timers,
+      expiryClock: this.#deps.expiryClock ?? this.#deps.clock,
       inlineBytesMax: this.#inlineBytesMax(),
       rejected: () => undefined,
     });
@@ -515,6 +517,9 @@ export class RoutedStore implements DataStore {
     const isLong =
       steps.length > limits.commandStepsMax || stepBytes(steps) > this.#inlineBytesMax();
     if (isLong) return null;
+    // A node of 0.6.0 would take `someVersion` for an exact version.
+    const checksPresence = steps.some((one) => one.type === 'check' && one.version === someVersion);
+    if (checksPresence && this.#deps.isUpgraded?.() === false) return null;
     return this.#followed.call(async () => {
       const [shard, other] = this.#shardsOf(steps);
       if (shard === undefined || other !== undefined) return null;

@@ -145,7 +145,7 @@ export interface ErasureHold {
   readonly shard?: number | undefined;
 }
 
-export type CommitRefusal = 'exists' | 'changed' | 'limit' | 'unique';
+export type CommitRefusal = 'exists' | 'absent' | 'changed' | 'limit' | 'unique';
 
 /** Machine-readable details of an error. */
 export interface ErrorHints {

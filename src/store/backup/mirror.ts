@@ -160,7 +160,7 @@ export class Mirror {
   async #putLarge(key: Uint8Array, value: BlobReference, expiresMs?: number): Promise<void> {
     const { source, target, copy, restoreOwner } = this.#options;
     const chunks = this.#counted(chunksOfKey(key, source.readLarge(value)));
-    await target.putStream(key, new StreamSource(chunks, {}, restoreOwner), expiresMs);
+    await target.putStream(key, new StreamSource(chunks, {}, restoreOwner), { expiresMs });
     if (copy === null) return;
     const blob = (await target.stat(key))?.large?.blob;
     if (blob !== undefined) copy.copied.add(blob, identityOf(value));

@@ -29,7 +29,7 @@ import type { WriteOperation } from '../writes/index.ts';
 import type { CommandAnswer, CommandNumber, CommandSession, ShardCommand } from './commands.ts';
 import type { NodeCoordinator } from './coordinator.ts';
 import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.ts';
-import type { ValueStat } from './status.ts';
+import type { ValueLayout } from './status.ts';
 import type { StoreSpace } from './store-space.ts';
 import type { ValueService } from './value-service.ts';
 
@@ -206,7 +206,7 @@ export interface ShardService {
    * resolves with how many. The node that serves the call names its `client`, for the event.
    */
   clear(upTo: number, what: KeyRange | readonly Uint8Array[], client?: string): Promise<number>;
-  stat(key: Uint8Array): Promise<ValueStat | undefined>;
+  stat(key: Uint8Array): Promise<ValueLayout | undefined>;
   /** Large values at the node. A write names them by their manifests. */
   readonly values: ValueService;
   /** Returns the large values that the shard does not reference, and that no later write will. */

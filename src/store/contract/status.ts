@@ -138,7 +138,7 @@ export interface DeviceStatus {
 /** The scope of a repair. */
 
 /** Size and placement of a key's value. */
-export interface ValueStat {
+export interface ValueLayout {
   readonly bytes: number;
   /** How a large value is kept; null for one that lies in the log and the state. */
   readonly large: {

@@ -22,21 +22,25 @@ import {
   namingWrittenKey,
 } from '../../storage/blob/index.ts';
 import { blobOf, isClearRecord, isVersionFloor } from '../../storage/state/index.ts';
-import { type FencedStore, RestoreFences } from '../contract/index.ts';
+import { type FencedStore, type RemoteClock, RestoreFences } from '../contract/index.ts';
 import {
   checkKey,
   checkOperationCount,
   checkPieceBytes,
   copyOf,
+  expiryOf,
+  type GuardingStore,
+  isGuarded,
   keysOf,
   type LatchedWrite,
   OrderedWrites,
   type OrderedWritesDeps,
-  type StreamExpiry,
   type StreamSource,
+  type StreamTerms,
   throttledBytes,
   type WriteHooks,
   type WriteOperation,
+  writeGuarded,
 } from '../writes/index.ts';
 
 /** Staged fragments, or the bytes of a value that has to go to the log after all. */
@@ -77,6 +81,7 @@ export interface WriteSink {
 export interface ValueWriterDeps extends Pick<OrderedWritesDeps, 'timers' | 'writeIfSplit'> {
   readonly committer: WriteSink;
   readonly blobs: BlobSink;
+  readonly expiryClock: Pick<RemoteClock, 'wallMs'> & Partial<RemoteClock>;
   /** Longer values go to the devices. */
   readonly inlineBytesMax: number;
   /** Called with the errors that writers get after their call returned, except the committer's. */
@@ -145,30 +150,48 @@ export class ValueWriter {
   async putStream(
     key: Uint8Array,
     source: StreamSource,
-    expiry?: StreamExpiry,
-    store?: FencedStore,
+    terms: StreamTerms = {},
+    store?: FencedStore & GuardingStore,
   ): Promise<void> {
     const ownKey = Uint8Array.from(key);
     this.order.reporting(() => checkKey(ownKey));
     await this.order.stream(ownKey, async () => {
       const value = await this.#readStream(ownKey, source);
       const drafts = draftsOf([value]);
-      const expiresMs = await expiry;
-      const operations = [
-        withValue({ type: 'blob', key: ownKey, value: noManifest, expiresMs }, value),
-      ];
-      if (source.restoreOwner === undefined) {
-        const admitted = this.order.throttle?.admit(throttledBytes(operations));
-        if (admitted) await admitted;
-        return {
-          write: (queued) => this.#propose(queued, queued.ready(operations), drafts),
-          drop: () => this.#abandon(drafts),
-        };
+      const expiresMs = await this.#expiryNow(terms);
+      const operation = withValue(
+        { type: 'blob', key: ownKey, value: noManifest, expiresMs },
+        value,
+      );
+      const operations = [operation];
+      if (source.restoreOwner !== undefined) {
+        const fences = new RestoreFences(
+          must(store, 'a store takes restores'),
+          source.restoreOwner,
+        );
+        await this.#settle(drafts, fences.write(operations));
+        return null;
       }
-      const fences = new RestoreFences(must(store, 'a store takes restores'), source.restoreOwner);
-      await this.#settle(drafts, fences.write(operations));
-      return null;
+      const admitted = this.order.throttle?.admit(throttledBytes(operations));
+      if (admitted) await admitted;
+      if (isGuarded(terms)) {
+        const guarding = must(store, 'a store checks conditions');
+        await this.#settle(drafts, writeGuarded(guarding, operation, terms));
+        return null;
+      }
+      return {
+        write: (queued) => this.#propose(queued, queued.ready(operations), drafts),
+        drop: () => this.#abandon(drafts),
+      };
     });
+  }
+
+  /** A copy passes on the `expiresMs` of its source unchecked. */
+  async #expiryNow({ ttlMs, expiresMs }: StreamTerms): Promise<number | undefined> {
+    if (ttlMs === undefined) return expiresMs;
+    const { expiryClock } = this.#deps;
+    await expiryClock.whenSet?.();
+    return expiryOf({ ttlMs }, expiryClock);
   }
 
   /**

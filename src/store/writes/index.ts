@@ -58,13 +58,15 @@ export {
   type Step,
   type StepReader,
   type StoredKey,
+  someVersion,
   stepBytes,
   stepRefusals,
   sumsLost,
   type WrittenCommand,
   writesOf,
 } from './steps.ts';
-export { type SourceOptions, type StreamExpiry, StreamSource } from './stream-source.ts';
+export { type ByteSource, type SourceOptions, StreamSource } from './stream-source.ts';
+export { type GuardingStore, isGuarded, type StreamTerms, writeGuarded } from './stream-terms.ts';
 export { checkTtl, expiryOf, isTime, type Lifetime, stoppedClock } from './time-to-live.ts';
 export {
   checkedBytes,

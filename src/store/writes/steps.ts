@@ -21,7 +21,7 @@ export interface AddStep extends Increment {
 export type Step =
   | TransactionOperation
   | AddStep
-  /** Refuses unless the key has this version, as `getEntry` shows it; 0 for no value. */
+  /** Refuses unless the key has this version, as `getEntry` shows it; 0 for no value, `someVersion` for any. */
   | { readonly type: 'check'; readonly key: Uint8Array; readonly version: number }
   /** The value from which the other steps were computed; undefined for none. */
   | { readonly type: 'assume'; readonly key: Uint8Array; readonly value: Uint8Array | undefined }
@@ -101,7 +101,8 @@ export function decideSteps(steps: readonly Step[], reader: StepReader): Command
     else if (step.type === 'refuse') refusal ??= refusedAt(at, 'planned');
     else if (step.type === 'check') {
       const version = reader.version(step.key, step.version);
-      if (version !== step.version) refusal ??= refusedAt(at, 'version', version);
+      const holds = step.version === someVersion ? version !== 0 : version === step.version;
+      if (!holds) refusal ??= refusedAt(at, 'version', version);
     } else if (step.type === 'assume') {
       const { value } = reader.stored(step.key);
       if (isSameValue(value, step.value)) continue;

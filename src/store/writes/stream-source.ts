@@ -8,11 +8,11 @@ import { Readable } from 'node:stream';
 import { invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.ts';
 import { abortedStream } from '../../storage/blob/index.ts';
 
-type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
+type Chunks = AsyncIterable<unknown> | Iterable<unknown> | Blob;
 type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;
 
-/** When a streamed value expires; a promise while the clock of the nodes is not known. */
-export type StreamExpiry = number | undefined | Promise<number | undefined>;
+/** Bytes or text from a Readable, a web stream, any async iterable, or a Blob. */
+export type ByteSource = AsyncIterable<Uint8Array | string> | Blob;
 
 export interface SourceOptions {
   /** Aborts the write: THEMIS_ABORTED, or THEMIS_OUTCOME_UNKNOWN once all of it was read. */
@@ -79,6 +79,8 @@ export class StreamSource {
     const result = await this.#read();
     if (result.done === true) {
       uses.set(this.#consumed, 'ended');
+      // busboy ends a file at its limit without an error.
+      if (Reflect.get(this.#source, 'truncated') === true) throw cutByParser();
       if (this.#isEmpty && this.#wasRead) {
         throw invalid('The stream was read to its end before; give one that nobody has read.');
       }
@@ -152,6 +154,11 @@ function checkOptions(signal: unknown, bytesMax: unknown): void {
   }
 }
 
+function cutByParser(): ThemisError {
+  const message = "The form's parser has cut the file at its limit; raise its limits.fileSize.";
+  return new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
+}
+
 function takenStream(): ThemisError {
   return invalid('Another reader has taken the stream; give each reader a stream of its own.');
 }
@@ -180,6 +187,7 @@ function iteratorOf(source: unknown): ChunkIterator {
   }
   // Only `cancel` may destroy the stream.
   if (source instanceof Readable) return source.iterator({ destroyOnReturn: false });
+  if (source instanceof Blob) return chunksOf(source.stream().getReader());
   if (source instanceof ReadableStream) {
     if (source.locked) throw takenStream();
     return chunksOf(source.getReader());

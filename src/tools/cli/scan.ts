@@ -2,7 +2,7 @@
 
 import { recordJson } from '../../modules/collection/index.ts';
 import { isBytes } from '../../runtime/base/index.ts';
-import type { ValueStat } from '../../store/contract/index.ts';
+import type { ValueLayout } from '../../store/contract/index.ts';
 import type { CommandContext } from './common/command.ts';
 import { encodeBytes, type TextEncoding } from './common/encoding.ts';
 import { keyEncodingOf, printedKey } from './common/key-argument.ts';
@@ -13,7 +13,7 @@ import { fit, printable } from './text/text-width.ts';
 import { bytesText } from './text/units-text.ts';
 
 /** A value that lies on devices and was not asked for is shown by its size. Null: keys only. */
-type ShownValue = Uint8Array | ValueStat | null;
+type ShownValue = Uint8Array | ValueLayout | null;
 
 export async function run(context: CommandContext): Promise<void> {
   const { settings, terminal, isJson } = context;
@@ -21,7 +21,7 @@ export async function run(context: CommandContext): Promise<void> {
   const isKeysOnly = settings.isOn('keysOnly');
   const lineOf = isJson ? jsonLine : textLine;
   await readStore(context, async (store) => {
-    const readLarge = (key: Uint8Array): Promise<Uint8Array | ValueStat | undefined> =>
+    const readLarge = (key: Uint8Array): Promise<Uint8Array | ValueLayout | undefined> =>
       settings.isOn('large') ? store.get<Uint8Array, Uint8Array>(key, asBytes) : store.stat(key);
     for await (const [key, value] of listEntries(store, range, !isKeysOnly)) {
       throwIfAborted(context.signal);

@@ -11,7 +11,7 @@ import type {
   TrafficReport,
   UsageHistory,
 } from '../../runtime/slo/index.ts';
-import type { ArchiveStatus, Health, ValueStat } from '../../store/contract/index.ts';
+import type { ArchiveStatus, Health, ValueLayout } from '../../store/contract/index.ts';
 
 /** The answers of `GET /api/<name>`. */
 export interface ConsoleViews {
@@ -145,7 +145,7 @@ export interface KeyRow {
 
 export type KeyPage = CutList<KeyRow>;
 
-export interface KeyDetail extends ValueStat, CutText {
+export interface KeyDetail extends ValueLayout, CutText {
   /** Both are null for a large value: reading its entry would read all of it. */
   readonly version: number | null;
   readonly expiresMs: number | null;

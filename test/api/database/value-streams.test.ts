@@ -95,7 +95,7 @@ const bad: readonly (readonly [string, () => unknown, string, Options?])[] = [
   ['a length that is none', () => chunks('1'), 'THEMIS_CONFIG_INVALID', { bytesMax: -1 }],
   ['was read to its end', readToItsEnd, 'THEMIS_CONFIG_INVALID'],
   ['a web stream that was read', readResponse, 'THEMIS_CONFIG_INVALID'],
-  ...[undefined, null, 5, 'text', part, {}, [1], new Blob([])].map(
+  ...[undefined, null, 5, 'text', part, {}, [1]].map(
     (source) => [`is ${typeof source}`, () => source, 'THEMIS_CONFIG_INVALID'] as const,
   ),
 ];

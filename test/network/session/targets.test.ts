@@ -78,6 +78,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   write: '<a> <b>',
   has: '<a> <none> <empty>',
   clear: '{gte:<a> lt:<z> reverse:true} {}',
+  writeStream: '<a>',
   writeValue: '<a>',
   restoreValue: '<a>',
   openValue: '<a>',

@@ -276,7 +276,7 @@ const storeSteps: Steps = {
     store.releaseSnapshot(backup);
     return read;
   },
-  'put a stream': () => store.putStream(b('a'), new StreamSource([b('one')]), 5_000),
+  'put a stream': () => store.putStream(b('a'), new StreamSource([b('one')]), { ttlMs: 5_000 }),
   'restore a stream': () => store.putStream(b('a'), new StreamSource([b('one')], {}, 'owner')),
   'get a stream': () => all(store.getStream(b('a'), {})),
   'get a large value': () => store.whole(new BlobReference(b('manifest'))),
@@ -439,6 +439,11 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
       const send = (sequence: number) =>
         shard.command({ session: 200, sequence, name: 'a' }, command);
       return Promise.all([1, 2, 3, 4, 5, 8].map(send));
+    },
+    'a stream of 0.6.0': () => {
+      const number = caller.newResource();
+      const written = caller.call(methods.writeValue, number, 5_000, b('a'));
+      return Promise.all([written, caller.call(methods.addChunk, number, b(''))]);
     },
     'a command at the owner': () => caller.call(methods.commandAtOwner, command),
   };

@@ -90,7 +90,14 @@ function played(failures: Failures = {}) {
   const rejected = (error: unknown) => heard.push(`rejected ${codeOf(error)}`);
   const clock = new ManualClock();
   const timers = memoryTimers(clock);
-  const writer = new ValueWriter({ committer, blobs: sink, timers, inlineBytesMax, rejected });
+  const writer = new ValueWriter({
+    expiryClock: { wallMs: () => 0 },
+    committer,
+    blobs: sink,
+    timers,
+    inlineBytesMax,
+    rejected,
+  });
   /** Large values of this key are not durable before the returned function is called. */
   const block = (name: string): (() => void) => {
     let release: () => void = () => undefined;

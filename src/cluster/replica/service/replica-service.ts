@@ -47,8 +47,8 @@ import {
   type SlotMoves,
   type StaleValue,
   type StoreSpace,
+  type ValueLayout,
   type ValueService,
-  type ValueStat,
   type ValuesRead,
   type ValuesRequest,
   type WitnessAnswer,
@@ -450,7 +450,7 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  stat(key: Uint8Array): Promise<ValueStat | undefined> {
+  stat(key: Uint8Array): Promise<ValueLayout | undefined> {
     const read = () => this.#readOwned((store) => store.stat(key), [key]);
     if (!this.#host.isServing) return read();
     return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), read(), key);

@@ -51,8 +51,8 @@ import type {
   RepairFence,
   ServedValues,
   ValueChunks,
+  ValueLayout,
   ValueService,
-  ValueStat,
 } from '../../../store/contract/index.ts';
 import type { Backend } from '../../../store/core/index.ts';
 import {
@@ -267,7 +267,7 @@ export class ClusterValues implements ValueService, ServedValues {
   }
 
   /** Counts on the nodes that answer. A value has its stored code until it has a whole copy. */
-  async stat(bytes: Uint8Array, key: Uint8Array): Promise<ValueStat> {
+  async stat(bytes: Uint8Array, key: Uint8Array): Promise<ValueLayout> {
     const manifest = this.#decode(bytes);
     const holders = await this.#searchFor(bytes).holders;
     const kept = this.#keptCode(manifest, key);

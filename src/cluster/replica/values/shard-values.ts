@@ -15,7 +15,7 @@ import {
   sizedExtent,
 } from '../../../storage/blob/index.ts';
 import { type BlobReference, blobOf } from '../../../storage/state/index.ts';
-import { lostBeforeWrite, type ValueStat } from '../../../store/contract/index.ts';
+import { lostBeforeWrite, type ValueLayout } from '../../../store/contract/index.ts';
 import type { StoreBlobs } from '../../../store/core/index.ts';
 import { orInline, type WrittenValue } from '../../../store/values/index.ts';
 import type { WriteOperation } from '../../../store/writes/index.ts';
@@ -175,7 +175,7 @@ export class ShardValues implements StoreBlobs {
     return this.#deps.values.read(manifest, range);
   }
 
-  stat({ manifest }: BlobReference, key: Uint8Array): Promise<ValueStat> {
+  stat({ manifest }: BlobReference, key: Uint8Array): Promise<ValueLayout> {
     return this.#deps.values.stat(manifest, key);
   }
 

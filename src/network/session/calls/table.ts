@@ -34,8 +34,9 @@ import type {
   ReadPoint,
   RepairStepReport,
   ShardComparison,
-  ValueStat,
+  ValueLayout,
 } from '../../../store/contract/index.ts';
+import type { StreamTerms } from '../../../store/writes/index.ts';
 import {
   type AnswerCodec,
   answerOf,
@@ -189,7 +190,7 @@ export const methods = {
     ...readsValues,
     beforeKeys: [shard, point],
   }),
-  stat: row(3, read.inside, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueStat>())),
+  stat: row(3, read.inside, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueLayout>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
   hold: row(4, read.open, [shard, resource, lastFlag], aNumber),
   /** The last argument is the `wallMs` of a held point. */
@@ -245,6 +246,8 @@ export const methods = {
   join: row(53, owner, [a.joinQuery], j.joinedEntries),
   openValue: row(45, owner, [resource, point, byteRange, a.lastKey], done),
   openBlob: row(46, owner, [resource, a.manifestView], done),
+  writeStream: row(149, owner, [resource, a.keyView, plain(json<StreamTerms>())], done, isWrite),
+  /** `writeStream` of a process of 0.6.0. */
   writeValue: row(48, owner, [resource, expiry, a.lastKey], done, isWrite),
   /** `writeValue` with the owner of a restore before the key. */
   restoreValue: row(150, owner, [resource, expiry, plain(text), a.lastKey], done, isWrite),

@@ -2,7 +2,12 @@
 
 import { harmless, type KeyRange, ThemisError } from '../../../runtime/base/index.ts';
 import { type BodyReader, retainable } from '../../../runtime/codec/index.ts';
-import type { KeyTotals, ReadPoint, StoreSpace, ValueStat } from '../../../store/contract/index.ts';
+import type {
+  KeyTotals,
+  ReadPoint,
+  StoreSpace,
+  ValueLayout,
+} from '../../../store/contract/index.ts';
 import type { ChangeFeed, ChangeFollower } from '../../../store/watch/index.ts';
 import type { Caller } from '../../frames/index.ts';
 import { closeResource, keepResource } from '../calls/binding.ts';
@@ -62,7 +67,7 @@ export class RemoteReads {
     return { connection: this, at: { kind: 'held', version }, release };
   }
 
-  async stat(key: Uint8Array): Promise<ValueStat | undefined> {
+  async stat(key: Uint8Array): Promise<ValueLayout | undefined> {
     return this.caller.call(methods.stat, this.#group, key);
   }
 

@@ -17,8 +17,8 @@ import type {
   ShardService,
   SlotMoves,
   StoreSpace,
+  ValueLayout,
   ValueService,
-  ValueStat,
 } from '../../../store/contract/index.ts';
 import { ListCursor } from '../../../store/scans/index.ts';
 import type { ChangeFeed } from '../../../store/watch/index.ts';
@@ -197,7 +197,7 @@ export class RemoteShard extends ShardProxy implements ShardService {
     });
   }
 
-  stat(key: Uint8Array): Promise<ValueStat | undefined> {
+  stat(key: Uint8Array): Promise<ValueLayout | undefined> {
     return this.#answered(() => this.#reads().stat(key));
   }
 

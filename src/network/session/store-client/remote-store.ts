@@ -45,7 +45,7 @@ import type {
   SnapshotUse,
   StoreSpace,
   StoreStatus,
-  ValueStat,
+  ValueLayout,
 } from '../../../store/contract/index.ts';
 import { JoinTries, SnapshotPins, WaitingCursor } from '../../../store/scans/index.ts';
 import { noDevices } from '../../../store/values/index.ts';
@@ -62,8 +62,8 @@ import {
   checkPieceBytes,
   type OrderedWrites,
   payloadBytes,
-  type StreamExpiry,
   StreamSource,
+  type StreamTerms,
   transactCommand,
   type WriteHooks,
   type WriteOperation,
@@ -185,19 +185,26 @@ export class RemoteStore implements PublicStore {
   putStream(
     key: Uint8Array,
     source: StreamSource,
-    expiry?: StreamExpiry,
+    terms: StreamTerms = {},
     hooks?: WriteHooks,
   ): Promise<void> {
     const own = { type: 'del', key: Uint8Array.from(key) } as const;
     return this.order.queue({ operations: [own], hooks }, 'write', async (queued) => {
       await queued.ready([own]);
-      const expiresMs = await expiry;
+      const { lease } = terms;
+      const sent = { ...terms, lease: lease && { name: lease.name, token: lease.token } };
       return this.#link.once(async ({ caller }) => {
         const number = caller.newResource();
         const written =
           source.restoreOwner === undefined
-            ? caller.call(methods.writeValue, number, expiresMs, own.key)
-            : caller.call(methods.restoreValue, number, expiresMs, source.restoreOwner, own.key);
+            ? caller.call(methods.writeStream, number, own.key, sent)
+            : caller.call(
+                methods.restoreValue,
+                number,
+                terms.expiresMs,
+                source.restoreOwner,
+                own.key,
+              );
         queued.release();
         return sendChunks(caller, number, source, written);
       });
@@ -265,7 +272,7 @@ export class RemoteStore implements PublicStore {
     });
   }
 
-  stat(key: Uint8Array): Promise<ValueStat | undefined> {
+  stat(key: Uint8Array): Promise<ValueLayout | undefined> {
     return this.#link.read([key], (connection) => connection.stat(key));
   }
 

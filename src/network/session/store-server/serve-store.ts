@@ -18,6 +18,7 @@ import {
   checkKey,
   commandKind,
   StreamSource,
+  type StreamTerms,
 } from '../../../store/writes/index.ts';
 import { Answerer, type Handlers, type Resource } from '../../frames/index.ts';
 import { handlersOf } from '../calls/binding.ts';
@@ -172,13 +173,14 @@ function storeHandlers(store: ServedStore, calls: ServedCalls): Handlers {
 
 function valueHandlers(store: ServedStore, calls: ServedCalls): Handlers {
   const { resources } = calls;
-  const write = (number: number, key: Uint8Array, expiresMs?: number, owner?: string) => {
+  const write = (number: number, key: Uint8Array, terms: StreamTerms, owner?: string) => {
     const source = new StreamSource(resources.add(number, new ArrivingValue()), {}, owner);
-    return store.putStream(key, source, expiresMs).finally(() => resources.close(number));
+    return store.putStream(key, source, terms).finally(() => resources.close(number));
   };
   return handlersOf({
-    writeValue: (number, expiresMs, key) => write(number, key, expiresMs),
-    restoreValue: (number, expiresMs, owner, key) => write(number, key, expiresMs, owner),
+    writeStream: write,
+    writeValue: (number, expiresMs, key) => write(number, key, { expiresMs }),
+    restoreValue: (number, expiresMs, owner, key) => write(number, key, { expiresMs }, owner),
     openValue: (number, at, range, key) => {
       return calls.readAt(at, async (_, held) => {
         const chunks = store.getStream(key, range, versionAt(at));

@@ -47,7 +47,7 @@ import type {
   DeviceStatus,
   ErasureWaits,
   Obstacle,
-  ValueStat,
+  ValueLayout,
 } from '../../contract/index.ts';
 import type { Backend, BlobClasses, OpenState } from '../backend/backend.ts';
 import { eraseDevices } from '../erasure/device-erasure.ts';
@@ -177,7 +177,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     await devices.removeDevice(device);
   }
 
-  async stat({ manifest, blob }: BlobReference): Promise<ValueStat> {
+  async stat({ manifest, blob }: BlobReference): Promise<ValueLayout> {
     const { devices } = await this.#open();
     const layout = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
     const { data, parity, length } = layout;

@@ -45,8 +45,8 @@ import {
   CommandRunner,
   type Commands,
   type OrderedWrites,
-  type StreamExpiry,
   type StreamSource,
+  type StreamTerms,
   transactCommand,
   type WriteHooks,
   type WriteOperation,
@@ -218,9 +218,9 @@ export class PlainStore extends Store implements PublicStore {
     }
   }
 
-  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void> {
+  putStream(key: Uint8Array, source: StreamSource, terms?: StreamTerms): Promise<void> {
     this.#count.put.inc();
-    return this.writer.putStream(key, source, expiresMs, this);
+    return this.writer.putStream(key, source, terms, this);
   }
 
   /**

@@ -37,7 +37,7 @@ import {
   type ValueOrPromise,
   VersionedReader,
 } from '../../../storage/state/index.ts';
-import type { EncodedValue, ValueStat } from '../../contract/index.ts';
+import type { EncodedValue, ValueLayout } from '../../contract/index.ts';
 import { AroundLost, HoldingCursor, WaitingCursor } from '../../scans/index.ts';
 import { type BlobSink, ValueWriter } from '../../values/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
@@ -88,7 +88,7 @@ export interface StoreBlobs extends BlobSink {
   read(reference: BlobReference): Promise<Buffer>;
   readSync(reference: BlobReference): Buffer;
   readStream(reference: BlobReference, range: ByteRange): AsyncIterable<Buffer>;
-  stat(reference: BlobReference, key: Uint8Array): Promise<ValueStat>;
+  stat(reference: BlobReference, key: Uint8Array): Promise<ValueLayout>;
   /** See StoreShardDeps. */
   checkPart?(operations: readonly WriteOperation[]): void;
   /** Called with the large values that no readable version references any more. */
@@ -166,8 +166,9 @@ export class Store {
     });
     this.committer = committer;
     this.expiries = expiries;
-    const [{ timers }, rejected] = [backend, metrics.countFailure];
-    this.writer = new ValueWriter({ committer, blobs, timers, inlineBytesMax, rejected });
+    const [{ timers, expiryClock }, rejected] = [backend, metrics.countFailure];
+    const writing = { committer, blobs, timers, expiryClock, inlineBytesMax, rejected };
+    this.writer = new ValueWriter(writing);
     this.reader = createReader(deps, committer);
     const { pending } = committer;
     const { writer, reader } = this;
@@ -360,7 +361,7 @@ export class Store {
   }
 
   /** The size and layout of a value; undefined if the key has none. */
-  async stat(key: Uint8Array): Promise<ValueStat | undefined> {
+  async stat(key: Uint8Array): Promise<ValueLayout | undefined> {
     const value = await this.#stored(key);
     if (value === undefined) return undefined;
     if (value instanceof BlobReference) return this.#deps.blobs.stat(value, key);

@@ -3,7 +3,7 @@
 import type { Themis } from '../../../api/database/index.ts';
 import { parseTupleKey, tupleKeyText } from '../../../api/level/index.ts';
 import { must, ThemisError } from '../../../runtime/base/index.ts';
-import type { ValueStat } from '../../../store/contract/index.ts';
+import type { ValueLayout } from '../../../store/contract/index.ts';
 import { printable } from '../text/text-width.ts';
 import type { CommandContext } from './command.ts';
 import { decodeText, type TextEncoding } from './encoding.ts';
@@ -61,7 +61,7 @@ export function namedKey(context: CommandContext): (store: Themis) => Promise<Na
 }
 
 /** Throws THEMIS_KEY_NOT_FOUND. */
-export async function statOf(store: Themis, { word, key }: NamedKey): Promise<ValueStat> {
+export async function statOf(store: Themis, { word, key }: NamedKey): Promise<ValueLayout> {
   const stat = await store.stat(key);
   if (stat === undefined) throw keyNotFound(word);
   return stat;

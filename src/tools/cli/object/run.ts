@@ -2,7 +2,7 @@
 
 import type { Themis } from '../../../api/database/index.ts';
 import { countText, plural, usageError } from '../../../runtime/base/index.ts';
-import type { ValueStat } from '../../../store/contract/index.ts';
+import type { ValueLayout } from '../../../store/contract/index.ts';
 import { type Answer, absolute, type CommandContext } from '../common/command.ts';
 import { encodeBytes } from '../common/encoding.ts';
 import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.ts';
@@ -101,10 +101,11 @@ export async function list(context: CommandContext): Promise<void> {
   });
 }
 
-function lineOf(context: CommandContext, key: Uint8Array, stat: ValueStat): string {
+function lineOf(context: CommandContext, key: Uint8Array, stat: ValueLayout): string {
   const wanted = keyEncodingOf(context);
   const { text, encoding: keyEncoding } = encodeBytes(key, wanted);
-  if (context.isJson) return JSON.stringify({ key: text, keyEncoding, ...stat });
+  if (context.isJson)
+    return JSON.stringify({ key: text, keyEncoding, bytes: stat.bytes, large: stat.large });
   const name = wanted === 'utf8' ? printable(key) : text;
   const line = columns(bytesText(stat.bytes), keptText(stat), fragmentsText(stat), name);
   return fit(line, context.terminal.columns);
@@ -123,10 +124,14 @@ function columns(size: string, kept: string, fragments: string, key: string): st
 export async function stat(context: CommandContext): Promise<Answer> {
   const [keyIn, [key = '']] = [namedKey(context), context.words];
   const stat = await readStore(context, async (store) => statOf(store, await keyIn(store)));
-  return { value: { key, ...stat }, isLine: true, text: renderPairs(statPairs(key, stat)) };
+  return {
+    value: { key, bytes: stat.bytes, large: stat.large },
+    isLine: true,
+    text: renderPairs(statPairs(key, stat)),
+  };
 }
 
-function statPairs(key: string, stat: ValueStat): [name: string, value: string][] {
+function statPairs(key: string, stat: ValueLayout): [name: string, value: string][] {
   const { bytes, large } = stat;
   const pairs: [string, string][] = [
     ['key', key],
@@ -151,7 +156,7 @@ function statPairs(key: string, stat: ValueStat): [name: string, value: string][
 }
 
 /** `inline`, `4+2`, `3 copies`, `1 copy`. */
-function keptText({ large }: Pick<ValueStat, 'large'>): string {
+function keptText({ large }: Pick<ValueLayout, 'large'>): string {
   if (large === null) return 'inline';
   const { data, parity } = large;
   if (data > 1) return `${data}+${parity}`;
@@ -159,6 +164,6 @@ function keptText({ large }: Pick<ValueStat, 'large'>): string {
 }
 
 /** `18 of 18`; a dash for a value that has no fragments. */
-function fragmentsText({ large }: Pick<ValueStat, 'large'>): string {
+function fragmentsText({ large }: Pick<ValueLayout, 'large'>): string {
   return large === null ? '-' : `${large.present} of ${large.fragments}`;
 }
