@@ -28,11 +28,7 @@ type NearRead = (
 export function nearReads(deps: NearReadsDeps, access: ReplicaSource) {
   const shards = new Map<number, NearRead>();
   return (leader: ShardLeader, keys: readonly Uint8Array[], keysOnly?: boolean) => {
-    let read = shards.get(leader.group);
-    if (read === undefined) {
-      read = nearShard(deps, access, leader);
-      shards.set(leader.group, read);
-    }
+    const read = shards.getOrInsertComputed(leader.group, () => nearShard(deps, access, leader));
     return read(keys, keysOnly);
   };
 }

@@ -268,8 +268,7 @@ export class CallbackWrites implements RunWrites {
   async changed<T>(key: Uint8Array, change: () => Promise<T> | T): Promise<T> {
     const name = nameOf(key);
     this.#writeCounts ??= new Map();
-    const before = this.#writeCounts.get(name) ?? 0;
-    this.#writeCounts.set(name, before);
+    const before = this.#writeCounts.getOrInsert(name, 0);
     const value = await change();
     if (value === undefined || this.#writeCounts.get(name) === before) return value;
     throw invalid(

@@ -205,12 +205,9 @@ function headOf(tuple: readonly unknown[], length: number): string {
 const foundTypes = new WeakMap<object, Map<string, FoundTypes>>();
 
 function foundIn(root: object, prefix: string): FoundTypes {
-  const levels = foundTypes.get(root) ?? new Map<string, FoundTypes>();
-  let found = levels.get(prefix);
-  if (found !== undefined) return found;
-  found = new FoundTypes();
-  evictOldest(levels.set(prefix, found), levelsMax);
-  foundTypes.set(root, levels);
+  const levels = foundTypes.getOrInsertComputed(root, () => new Map());
+  const found = levels.getOrInsertComputed(prefix, () => new FoundTypes());
+  evictOldest(levels, levelsMax);
   return found;
 }
 

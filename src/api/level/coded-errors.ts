@@ -43,8 +43,7 @@ export function throwWithCaller(error: unknown): never {
   const isComplete = code === 'THEMIS_OVERLOADED' || code === 'THEMIS_COMMIT_REFUSED';
   if (isComplete || !/^(?:THEMIS|LEVEL)_/.test(code)) throw error;
   const failure = error as Error;
-  const own = ownStacks.get(failure) ?? String(failure.stack);
-  ownStacks.set(failure, own);
+  const own = ownStacks.getOrInsertComputed(failure, () => String(failure.stack));
   const here = { stack: '' };
   Error.captureStackTrace(here);
   const frames = String(here.stack).match(/^ +at async .*/gm) ?? [];

@@ -73,8 +73,7 @@ export function incrementHandler(
     const part = partOf({ operation: { $case: 'increment', value } });
     const own = store();
     if (idempotencyKey === undefined) {
-      const increments = ofStores.get(own) ?? new Increments(own, clock);
-      ofStores.set(own, increments);
+      const increments = ofStores.getOrInsertComputed(own, () => new Increments(own, clock));
       return { value: await increments.add(part) };
     }
     checkIdempotencyKey(idempotencyKey);

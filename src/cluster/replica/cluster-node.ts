@@ -205,17 +205,12 @@ export class ClusterNode {
     const host = this.#hosts[groupOf(shard)];
     const generation = generationOf(shard);
     if (host === undefined || generation > generationsMax) return undefined;
-    const service = this.#services.get(shard);
-    if (service !== undefined) return service;
-    const { options, timedAt } = this.#options;
-    // The watches of an embedded store mark its nodes themselves, and those of modules do not.
-    const history = timedAt === 'replicas' && !options.readOnly ? this.history : undefined;
-    const made = new ReplicaService(host, this.self.node, generation, {
-      ...this.#options,
-      history,
+    return this.#services.getOrInsertComputed(shard, () => {
+      const { options, timedAt } = this.#options;
+      // The watches of an embedded store mark its nodes themselves, and those of modules do not.
+      const history = timedAt === 'replicas' && !options.readOnly ? this.history : undefined;
+      return new ReplicaService(host, this.self.node, generation, { ...this.#options, history });
     });
-    this.#services.set(shard, made);
-    return made;
   }
 
   /** Joins the next group with these initial members; resolves when that is durable. */

@@ -147,9 +147,7 @@ export class CollectionLayout {
 
   entries(index: IndexNames): Buffer {
     const name = storedNameOf(index);
-    const prefix = this.#prefixes.get(name) ?? unpooled(`!$${this.name}$${name}!`);
-    this.#prefixes.set(name, prefix);
-    return prefix;
+    return this.#prefixes.getOrInsertComputed(name, () => unpooled(`!$${this.name}$${name}!`));
   }
 
   progressKey(index: IndexNames): Buffer {

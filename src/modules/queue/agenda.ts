@@ -73,9 +73,10 @@ export class Agenda {
   }
 
   #tier(number: number): SlotWindow {
-    const window = this.#tiers.get(number) ?? new SlotWindow(['tier', number], this.#scan);
-    this.#tiers.set(number, window);
-    return window;
+    return this.#tiers.getOrInsertComputed(
+      number,
+      () => new SlotWindow(['tier', number], this.#scan),
+    );
   }
 }
 

@@ -98,8 +98,7 @@ export function openQueue<Data = unknown>(
   checkName(name, 'a queue');
   const policy = checkedPolicy(options);
   const store = new JobStore(db, name);
-  const clock = clocks.get(db) ?? globalTiming().clock;
-  clocks.set(db, clock);
+  const clock = clocks.getOrInsertComputed(db, () => globalTiming().clock);
   return {
     ...queueCalls(store, clock, async (_, prepare) => store.states.transaction(prepare())),
     // No slot has a key of one part. Calls for unrelated ids do not wait for each other.
@@ -162,10 +161,11 @@ export async function queueMetrics<K, V>(db: Themis<K, V>): Promise<string> {
 }
 
 function crewFor(db: AnyDatabase, name: string): QueueCrew {
-  const byName = crews.get(db) ?? new Map<string, QueueCrew>();
-  const crew = byName.get(name) ?? { meter: new RunMeter(), dispatchers: new Map() };
-  crews.set(db, byName.set(name, crew));
-  return crew;
+  const byName = crews.getOrInsertComputed(db, () => new Map());
+  return byName.getOrInsertComputed(name, () => ({
+    meter: new RunMeter(),
+    dispatchers: new Map(),
+  }));
 }
 
 function checkedPolicy(options: QueueOptions | undefined): QueuePolicy {

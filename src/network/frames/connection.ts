@@ -212,11 +212,10 @@ export class Connection {
   }
 
   #addPart(number: number, part: Buffer): void {
-    const parts = this.#parts.get(number) ?? { chunks: [], bytes: 0 };
+    const parts = this.#parts.getOrInsert(number, { chunks: [], bytes: 0 });
     parts.chunks.push(part);
     parts.bytes += part.length;
     this.#partBytes += part.length;
-    this.#parts.set(number, parts);
     if (this.#partBytes <= this.#partBytesMax) return;
     throw malformed(`Messages of more than ${this.#partBytesMax} bytes came in parts.`);
   }

@@ -257,12 +257,7 @@ export class ClientShares {
 
   #ledgerOf(name: ResourceName, scope: Scope): ResourceLedger {
     const ledgers = this.#ledgers.get(name) as Map<Scope, ResourceLedger>;
-    let ledger = ledgers.get(scope);
-    if (ledger === undefined) {
-      ledger = new ResourceLedger();
-      ledgers.set(scope, ledger);
-    }
-    return ledger;
+    return ledgers.getOrInsertComputed(scope, () => new ResourceLedger());
   }
 
   #shortageText(name: ResourceName, ledger: ResourceLedger): string {
@@ -327,11 +322,10 @@ export class ResourceLedger {
   }
 
   add(client: string, amount: number): Account {
-    let account = this.#accounts.get(client);
-    if (account === undefined) {
-      account = { amount: 0, holdings: new Set() };
-      this.#accounts.set(client, account);
-    }
+    const account = this.#accounts.getOrInsertComputed(client, () => ({
+      amount: 0,
+      holdings: new Set(),
+    }));
     account.amount += amount;
     this.total += amount;
     assert(account.amount >= 0, 'a client returns only what it holds');

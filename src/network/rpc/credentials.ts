@@ -122,9 +122,7 @@ const resumedChains = new WeakMap<Certificates, ResumedChains>();
 
 /** Shared by all servers of these certificates. */
 function resumedChainsOf(certificates: Certificates): ResumedChains {
-  const chains = resumedChains.get(certificates) ?? new ResumedChains();
-  resumedChains.set(certificates, chains);
-  return chains;
+  return resumedChains.getOrInsertComputed(certificates, () => new ResumedChains());
 }
 
 /** Each connection must go through `certifiedPeer`, which refuses those that TLS did not verify. */

@@ -24,8 +24,7 @@ export class ClientCertificates {
 
   /** `name`: the client's identity and host. Returns a function to call once, at the disconnect. */
   add(name: string, certificate: X509Certificate, nowMs: number): () => void {
-    const client = this.#clients.get(name) ?? { connections: 0, certificate };
-    this.#clients.set(name, client);
+    const client = this.#clients.getOrInsert(name, { connections: 0, certificate });
     client.connections += 1;
     if (startOf(certificate) >= startOf(client.certificate)) client.certificate = certificate;
     // A command may disconnect before the next check.

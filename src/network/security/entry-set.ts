@@ -28,9 +28,7 @@ export class EntrySetBuilder {
 
   add(entry: string): void {
     const index = bucketOf(entry);
-    const bucket = this.#buckets.get(index);
-    if (bucket === undefined) this.#buckets.set(index, new Set([entry]));
-    else bucket.add(entry);
+    this.#buckets.getOrInsertComputed(index, () => new Set()).add(entry);
   }
 
   /** The added entries and those of `kept`. Awaits `pause` after each slice of the work. */

@@ -25,8 +25,11 @@ export class PeerWatch {
   /** Returns a function that ends the watch. */
   add(presented: Chain, verified: VerifiedPeer, lost: PeerLost): () => void {
     const key = presented.map(({ fingerprint256 }) => fingerprint256).join();
-    const peer = this.#peers.get(key) ?? { presented, verified, listeners: new Set() };
-    this.#peers.set(key, peer);
+    const peer = this.#peers.getOrInsertComputed(key, () => ({
+      presented,
+      verified,
+      listeners: new Set(),
+    }));
     peer.listeners.add(lost);
     return () => {
       peer.listeners.delete(lost);

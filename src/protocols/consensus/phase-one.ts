@@ -168,9 +168,7 @@ export class PhaseOne {
 
   /** That node has another entry at this slot, or cannot read its own. */
   lacks(node: number, index: number, how: 'other' | 'unknown'): void {
-    const without = this.#without.get(index) ?? new Map<number, 'other' | 'unknown'>();
-    without.set(node, how);
-    this.#without.set(index, without);
+    this.#without.getOrInsertComputed(index, () => new Map()).set(node, how);
   }
 
   /** Records that the candidate's log equals the best log up to `index`. */

@@ -85,8 +85,7 @@ export class SlotMap {
     const all = new Map<number, SlotRange[]>();
     for (let slot = 0; slot < limits.slots; slot++) {
       const group = groupOf(this.ownerOf(slot));
-      const ranges = all.get(group) ?? [];
-      all.set(group, ranges);
+      const ranges = all.getOrInsert(group, []);
       const before = ranges.at(-1);
       if (before?.last === slot - 1) before.last = slot;
       else ranges.push({ first: slot, last: slot });

@@ -241,9 +241,9 @@ export class Sagas<Tx> {
       if (isNew) this.#start(record, steps);
       return record;
     };
-    const begun = this.#beginning.get(id) ?? write().finally(() => this.#beginning.delete(id));
-    this.#beginning.set(id, begun);
-    return begun;
+    return this.#beginning.getOrInsertComputed(id, () =>
+      write().finally(() => this.#beginning.delete(id)),
+    );
   }
 
   #start(record: SagaRecord, steps: readonly CheckedStep<Tx>[]): void {

@@ -103,9 +103,7 @@ export class BackgroundScheduler {
   }
 
   #accountOf({ job }: BackgroundPass): JobAccount {
-    const account = this.#accounts.get(job) ?? new JobAccount();
-    this.#accounts.set(job, account);
-    return account;
+    return this.#accounts.getOrInsertComputed(job, () => new JobAccount());
   }
 
   #admit(pass: BackgroundPass, bytes: number): Promise<AdmittedStep | null> {

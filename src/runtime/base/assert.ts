@@ -15,9 +15,9 @@ const warningsMax = 256;
 
 /** Emits each message once, since a retry fails in the same way. */
 export function warnOnce(code: string, message: string, detail?: string): void {
-  const messages = warned.get(code) ?? new Set();
+  const messages = warned.getOrInsert(code, new Set());
   if (messages.has(message) || messages.size >= warningsMax) return;
-  warned.set(code, messages.add(message));
+  messages.add(message);
   process.emitWarning(withoutSecrets(message), { type: 'ThemisWarning', code, detail });
 }
 

@@ -34,8 +34,7 @@ function testedOnce(addon: Addon): Candidates<Kernel> {
   // The tier itself is tested: as a Kernel it leaves short ranges to TypeScript.
   const failureOf = (_: Kernel, at: number) => selfTest(addon.kernels[at] as Kernel);
   const kernels = addon.kernels.map((tier) => addonKernel(tier, addon.snappy));
-  const result = results.get(addon) ?? tested(kernels, failureOf);
-  results.set(addon, result);
+  const result = results.getOrInsertComputed(addon, () => tested(kernels, failureOf));
   return { ...result, obstacles: [...lacking(addon.refused), ...result.obstacles] };
 }
 

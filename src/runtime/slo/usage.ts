@@ -98,9 +98,8 @@ export function stepsOf(answers: readonly NodeObservation[], stepMs: number): Us
   for (const { node, slots } of answers) {
     for (const { ageMs, cells } of slots) {
       const number = Math.floor(ageMs / stepMs);
-      const step = steps.get(number) ?? { ageMs, nodes: new Map<number, Tally>() };
-      step.nodes.set(node, (step.nodes.get(node) ?? new Tally()).include(Tally.of(cells)));
-      steps.set(number, step);
+      const step = steps.getOrInsertComputed(number, () => ({ ageMs, nodes: new Map() }));
+      step.nodes.getOrInsertComputed(node, () => new Tally()).include(Tally.of(cells));
     }
   }
   const isMeasured = (tally: Tally): boolean => {

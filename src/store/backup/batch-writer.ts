@@ -41,11 +41,7 @@ export class BatchWriter {
   /** Returns a promise if the caller must wait for capacity; it rejects once a batch has failed. */
   add(operation: TransactionOperation): Promise<void> | null {
     const shard = this.#target.router?.shardOf(operation.key) ?? 0;
-    let batch = this.#open.get(shard);
-    if (batch === undefined) {
-      batch = { operations: [], bytes: 0 };
-      this.#open.set(shard, batch);
-    }
+    const batch = this.#open.getOrInsert(shard, { operations: [], bytes: 0 });
     batch.operations.push(operation);
     batch.bytes += operation.key.length + (operation.type === 'del' ? 0 : operation.value.length);
     if (batch.bytes < batchBytes && batch.operations.length < limits.applyOperationsMax)

@@ -20,8 +20,10 @@ export class JoinTries {
     visitor: EntryVisitor,
     ask: () => Promise<readonly JoinedEntry[] | null>,
   ): false | Promise<boolean> {
-    const tries = this.#byJoin.get(join) ?? new SkippedTries(limits.skippedTriesMax);
-    this.#byJoin.set(join, tries);
+    const tries = this.#byJoin.getOrInsertComputed(
+      join,
+      () => new SkippedTries(limits.skippedTriesMax),
+    );
     if (!tries.mayTry()) return false;
     return ask().then((entries) => {
       const isVisited = entries !== null && visitJoined(entries, join, visitor);

@@ -60,13 +60,10 @@ export class WatchedValues {
 
   #sharedRead(reference: BlobReference): Promise<Buffer> {
     const { blob } = reference;
-    let read = this.#reads.get(blob);
-    if (read === undefined) {
+    return this.#reads.getOrInsertComputed(blob, () => {
       const whole = () => this.#store.whole(reference);
-      read = this.#queue.take(whole).finally(() => this.#reads.delete(blob));
-      this.#reads.set(blob, read);
-    }
-    return read;
+      return this.#queue.take(whole).finally(() => this.#reads.delete(blob));
+    });
   }
 }
 

@@ -163,26 +163,18 @@ export class Watches implements StoreWatches {
 
   #readerOf(shard: number): SharedReader {
     const group = groupOf(shard);
-    let reader = this.#readers.get(group);
-    if (reader === undefined) {
+    return this.#readers.getOrInsertComputed(group, () => {
       const ended = () => this.#readers.delete(group);
       const readRuns = async () => this.fixedRuns.get(shard) ?? this.#readRuns(shard);
-      reader = new SharedReader({ logs: this.logs, memory: this.#memory, readRuns, ended }, shard);
-      this.#readers.set(group, reader);
-    }
-    return reader;
+      return new SharedReader({ logs: this.logs, memory: this.#memory, readRuns, ended }, shard);
+    });
   }
 
   /** Watches that ask at the same time share one read. */
   #readRuns(shard: number): Promise<Runs> {
-    let read = this.#reads.get(shard);
-    if (read === undefined) {
-      read = Runs.read((key) => this.#recordOf(shard, key)).finally(() =>
-        this.#reads.delete(shard),
-      );
-      this.#reads.set(shard, read);
-    }
-    return read;
+    return this.#reads.getOrInsertComputed(shard, () =>
+      Runs.read((key) => this.#recordOf(shard, key)).finally(() => this.#reads.delete(shard)),
+    );
   }
 
   async #recordOf(shard: number, key: Uint8Array): Promise<Uint8Array | undefined> {

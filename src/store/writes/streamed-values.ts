@@ -61,9 +61,7 @@ export class StreamedValues {
     value.isBehindCommit = earlier !== null;
     void earlier?.then(() => (value.isBehindCommit = false));
     const name = nameOf(key);
-    const others = this.#values.get(name);
-    if (others === undefined) this.#values.set(name, [value]);
-    else others.push(value);
+    this.#values.getOrInsert(name, []).push(value);
     return value;
   }
 

@@ -124,9 +124,7 @@ export class Gossip {
   }
 
   #ask(address: string): Promise<void> {
-    const asking = this.#asking.get(address) ?? this.#exchange(address);
-    this.#asking.set(address, asking);
-    return asking;
+    return this.#asking.getOrInsertComputed(address, () => this.#exchange(address));
   }
 
   async #exchange(address: string): Promise<void> {

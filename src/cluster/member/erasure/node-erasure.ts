@@ -124,10 +124,9 @@ export class NodeErasure {
 
   #stamp({ hosts, report }: ClusterNode): string {
     const states = hosts.map(({ replica }) => {
-      if (replica !== null && !this.#states.has(replica)) {
-        this.#states.set(replica, ++this.#lastState);
-      }
-      return replica === null ? 0 : this.#states.get(replica);
+      return replica === null
+        ? 0
+        : this.#states.getOrInsertComputed(replica, () => ++this.#lastState);
     });
     const { self, slots } = this.#node.record.membership;
     return [self.incarnation, report.boot, slots?.version, ...states].join();

@@ -450,8 +450,7 @@ export class NodeObserver {
   #sample(group: number, leaderIndex: number): void {
     const { engine } = this.#node;
     if (engine === null) return;
-    const catchUp = this.#catchUps.get(group) ?? new CatchUp();
-    this.#catchUps.set(group, catchUp);
+    const catchUp = this.#catchUps.getOrInsertComputed(group, () => new CatchUp());
     const committed = engine.running?.replica(group)?.commitIndex ?? 0;
     catchUp.sample(leaderIndex, committed, this.#watchedMs);
   }

@@ -28,8 +28,7 @@ export class ReplicaWatch {
       const hasUncommitted = paxos.nextIndex - 1 > paxos.commitIndex;
       const isWaiting =
         !isServed || hasUncommitted || replica?.store.committer.awaitsCommit === true;
-      const stall = this.#stalls.get(group) ?? new WriteStall();
-      this.#stalls.set(group, stall);
+      const stall = this.#stalls.getOrInsertComputed(group, () => new WriteStall());
       const isStalled = stall.sample(paxos.commitIndex, isWaiting, nowMs);
       // Under load a sound replica is busy for milliseconds at a time.
       const dropsEntries = host.isRestoring && host.isBusy;

@@ -92,8 +92,10 @@ export class NodeStore extends RoutedStore {
     const shard = node.record.membership.slots?.ownerOf(slotOf(key, engine.kernel));
     const own = shard === undefined ? undefined : engine.node.serviceOf(shard);
     if (shard === undefined || own === undefined) return this.get(key);
-    const proofs = this.#proofs.get(shard) ?? new VersionProofs(this.routeTo(shard).leader, clock);
-    this.#proofs.set(shard, proofs);
+    const proofs = this.#proofs.getOrInsertComputed(
+      shard,
+      () => new VersionProofs(this.routeTo(shard).leader, clock),
+    );
     try {
       const [value] = await own.getMany([key], await proofs.within(maxStalenessMs));
       return value;

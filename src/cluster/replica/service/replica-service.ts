@@ -554,9 +554,7 @@ export class ReplicaService implements ShardService {
 
   #hold(replica: OpenReplica, version: number): void {
     replica.store.acquireSnapshotAt(version);
-    const holders = this.#held.get(version);
-    if (holders === undefined) this.#held.set(version, [replica]);
-    else holders.push(replica);
+    this.#held.getOrInsert(version, []).push(replica);
   }
 
   #serving(): OpenReplica {

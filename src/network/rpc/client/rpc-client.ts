@@ -38,9 +38,7 @@ export class RpcClient {
 
   /** One channel, shared by all callers of this node. */
   shared(address: string): RpcChannel {
-    const channel = this.#shared.get(address) ?? this.channel(address);
-    this.#shared.set(address, channel);
-    return channel;
+    return this.#shared.getOrInsertComputed(address, () => this.channel(address));
   }
 
   /** Extra time to allow for a new session's first answer, based on the slowest shared channel. */

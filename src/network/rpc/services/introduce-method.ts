@@ -52,13 +52,10 @@ function encode(introduction: Introduction): { finish(): Uint8Array } {
 
 /** Encodes a membership in two cached parts. Protobuf reads concatenated messages as one. */
 function partsOf(membership: NodeMembership): readonly Uint8Array[] {
-  let parts = encoded.get(membership);
-  if (parts === undefined) {
+  return encoded.getOrInsertComputed(membership, () => {
     const own = membershipMessage({ ...membership, nodes: [], shards: [], slots: null });
-    parts = [bytesOf((out) => Membership.encode(own, out)), topologyBytesOf(membership)];
-    encoded.set(membership, parts);
-  }
-  return parts;
+    return [bytesOf((out) => Membership.encode(own, out)), topologyBytesOf(membership)];
+  });
 }
 
 /** Cached separately: each node restart creates a new membership with the same directory. */

@@ -28,9 +28,11 @@ export function committedWrites(
       if (!isBytes(value)) continue;
       const record = decodeRecord(Buffer.from(value));
       const name = transactionOf(key);
-      const known = transactions.get(name);
-      const found = known ?? { isCommitted: false, staged: null, operations: new Map() };
-      transactions.set(name, found);
+      const found = transactions.getOrInsertComputed(name, () => ({
+        isCommitted: false,
+        staged: null,
+        operations: new Map(),
+      }));
       if (isVotingRecord(record)) voted.add(name, record);
       else if (record.kind === 'committed' || record.kind === 'written') found.isCommitted = true;
       else if (record.kind === 'staged' && record.home === shard) found.staged = record.others;
@@ -44,8 +46,7 @@ export function committedWrites(
   for (const { isCommitted, staged, operations } of transactions.values()) {
     if (!isCommitted && staged?.every((shard) => operations.has(shard)) !== true) continue;
     for (const [shard, own] of operations) {
-      const known = writes.get(shard) ?? [];
-      writes.set(shard, known);
+      const known = writes.getOrInsert(shard, []);
       for (const operation of own) known.push(operation);
     }
   }

@@ -44,11 +44,7 @@ export class OrphanQueue {
     if (part.isQueued) return;
     part.isQueued = true;
     const key = subqueueKeyOf(part);
-    let subqueue = this.#subqueues.get(key);
-    if (subqueue === undefined) {
-      subqueue = { batches: [], isRunning: false };
-      this.#subqueues.set(key, subqueue);
-    }
+    const subqueue = this.#subqueues.getOrInsert(key, { batches: [], isRunning: false });
     const last = subqueue.batches.at(-1);
     if (last === undefined || last.length === batchSizeMax) subqueue.batches.push([part]);
     else last.push(part);
@@ -127,12 +123,7 @@ const stateKeys = new WeakMap<PartState, string>();
 function subqueueKeyOf({ state, operations }: Part): string {
   // The home shard applies its own writes and releases its locks without other shards.
   if (state.kind === 'committed' && operations.length > 0) return 'writing';
-  let key = stateKeys.get(state);
-  if (key === undefined) {
-    key = stateKeyOf(state);
-    stateKeys.set(state, key);
-  }
-  return key;
+  return stateKeys.getOrInsertComputed(state, () => stateKeyOf(state));
 }
 
 function stateKeyOf(state: PartState): string {

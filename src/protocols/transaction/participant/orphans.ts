@@ -75,9 +75,7 @@ export class Orphans {
     for (const transaction of transactions) {
       const state = this.#deps.partOf(transaction)?.state;
       for (const shard of state?.kind === 'staged' ? state.others : []) {
-        const known = asked.get(shard);
-        if (known === undefined) asked.set(shard, [transaction]);
-        else known.push(transaction);
+        asked.getOrInsert(shard, []).push(transaction);
       }
     }
     const held = breakAt('commit: recovery');

@@ -86,12 +86,7 @@ export class RestoredStates {
     if (record.kind === 'written') return record;
     const home = record.kind === 'committed' ? '' : record.home;
     const name = record.kind === 'prepared' ? home : `${home}:${record.others.join()}`;
-    let state = this.#known.get(name);
-    if (state === undefined) {
-      state = stateOfRecord(record);
-      this.#known.set(name, state);
-    }
-    return state;
+    return this.#known.getOrInsertComputed(name, () => stateOfRecord(record));
   }
 
   clear(): void {

@@ -17,8 +17,7 @@ export class VotedCommits {
   readonly #seen = new Map<string, VoteTally>();
 
   add(transaction: string, record: VotingRecord): void {
-    const seen = this.#seen.get(transaction) ?? { shards: 0, isWritten: false, attempts: [] };
-    this.#seen.set(transaction, seen);
+    const seen = this.#seen.getOrInsert(transaction, { shards: 0, isWritten: false, attempts: [] });
     if (record.kind !== 'vote') {
       seen.shards = record.position.shards.length;
       if (record.kind === 'finished') seen.isWritten = true;

@@ -17,9 +17,9 @@ const lookups = new Map<string, Promise<readonly { readonly address: string }[]>
 export function systemNames(): NameLookup {
   return {
     async addresses(host) {
-      const lookup =
-        lookups.get(host) ?? dns.lookup(host, { all: true }).finally(() => lookups.delete(host));
-      lookups.set(host, lookup);
+      const lookup = lookups.getOrInsertComputed(host, () =>
+        dns.lookup(host, { all: true }).finally(() => lookups.delete(host)),
+      );
       const found = await lookup;
       return found.map(({ address }) => address);
     },

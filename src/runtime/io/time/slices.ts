@@ -47,8 +47,7 @@ export class SliceTurns {
     return () => {
       if (this.#time.clock.monotonicMs() < this.#creditEndsMs) return null;
       if (this.#waiting.size === 0) this.#schedule();
-      const queue = this.#waiting.get(client) ?? new Set();
-      this.#waiting.set(client, queue);
+      const queue = this.#waiting.getOrInsertComputed(client, () => new Set());
       return new Promise((resolve) => queue.add(resolve));
     };
   }

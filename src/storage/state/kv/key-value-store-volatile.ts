@@ -34,8 +34,7 @@ export function volatileStores(random: RandomStream, defer: DeferAnswer): KeyVal
   const states = new Map<string, { root: Treap }>();
   return {
     open: async (path) => {
-      const state = states.get(path) ?? { root: null };
-      states.set(path, state);
+      const state = states.getOrInsert(path, { root: null });
       return new VolatileStore(state, random, defer);
     },
     exists: (path) => states.has(path),

@@ -364,8 +364,6 @@ export class StoreHistories {
   }
 
   #of(group: number): OwnHistory {
-    const own = this.#shards.get(group) ?? new OwnHistory();
-    this.#shards.set(group, own);
-    return own;
+    return this.#shards.getOrInsertComputed(group, () => new OwnHistory());
   }
 }

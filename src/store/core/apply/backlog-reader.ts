@@ -78,9 +78,8 @@ function nextPlaces(searches: readonly KeySearch[]): Map<number, Map<number, Key
     const place = search.places.next();
     if (place.done === true) continue;
     const { batch, index } = place.value;
-    const records = batches.get(batch) ?? new Map<number, KeySearch[]>();
-    batches.set(batch, records);
-    records.set(index, [...(records.get(index) ?? []), search]);
+    const records = batches.getOrInsertComputed(batch, () => new Map());
+    records.getOrInsert(index, []).push(search);
   }
   return batches;
 }

@@ -221,8 +221,7 @@ function stagingFor(segmentBytes: number): Uint8Array {
 }
 
 function lock(stores: RepairableStores, directory: string): () => Promise<void> {
-  const folders = locked.get(stores) ?? new Set<string>();
-  locked.set(stores, folders);
+  const folders = locked.getOrInsertComputed(stores, () => new Set());
   if (folders.has(directory)) {
     const message = `${directory} is open already; close it there first, or use that handle.`;
     throw new ThemisError('LEVEL_LOCKED', message);

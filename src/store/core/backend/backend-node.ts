@@ -309,18 +309,15 @@ function shareOfCompute(threads: number): ThreadPool {
 }
 
 function computePool(threads: number): ThreadPool & WarmablePool {
-  let pool = computePools.get(threads);
-  if (pool === undefined) {
-    pool = createThreadPool({
+  return computePools.getOrInsertComputed(threads, () =>
+    createThreadPool({
       name: 'compute',
       url: workerUrls.compute,
       // One spare thread, so that other reads proceed while some hang on a slow device.
       threads: threads + 1,
       queueMax: sharedQueueMax,
-    });
-    computePools.set(threads, pool);
-  }
-  return pool;
+    }),
+  );
 }
 
 function blobDepsOf(

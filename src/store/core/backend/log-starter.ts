@@ -123,11 +123,8 @@ export function logThreadFor(directory: string): SharedThread {
   const files = nodeFileSystem();
   const path = [`${directory}/log`, directory].find((one) => files.stat(one) !== null);
   const disk = path === undefined ? '' : files.space(path).fileSystemId;
-  let thread = threads.get(disk);
-  if (thread === undefined) {
+  return threads.getOrInsertComputed(disk, () => {
     const options = { name: 'log', url: workerUrls.log, wordsCount: logControlWords };
-    thread = new SharedThread(options, nodeTimers());
-    threads.set(disk, thread);
-  }
-  return thread;
+    return new SharedThread(options, nodeTimers());
+  });
 }

@@ -269,12 +269,11 @@ export class ParkedWrites {
     if (write.isOrdered) this.#ordered++;
     const { session } = write;
     if (session === undefined) return;
-    const known = this.#sessions.get(session) ?? {
+    const known = this.#sessions.getOrInsertComputed(session, () => ({
       count: 0,
       timer: this.#timers.after(limits.lockedSessionMs, () => this.#overdue(session)),
-    };
+    }));
     known.count++;
-    this.#sessions.set(session, known);
   }
 
   /** Passes the unblocked writes to `take`, in order. Stops and returns false when `take` does. */

@@ -113,8 +113,7 @@ export class JournalRecovery {
     const { stream, index } = record;
     if (this.#broken.has(stream)) return;
     const replay = this.#replayOf(stream);
-    const pieces = this.#pieces.get(stream) ?? new RecordPieces(replay);
-    this.#pieces.set(stream, pieces);
+    const pieces = this.#pieces.getOrInsertComputed(stream, () => new RecordPieces(replay));
     const bytes = pieces.keep(record.payload);
     try {
       // The log has verified the record. `#finish` verifies the few applied entries that are kept.
@@ -152,14 +151,11 @@ export class JournalRecovery {
   }
 
   #replayOf(group: number): JournalReplay {
-    let replay = this.#replays.get(group);
-    if (replay === undefined) {
+    return this.#replays.getOrInsertComputed(group, () => {
       const appliedIndex = this.#known.get(group)?.appliedIndex ?? 0;
       const { keptBytesMax } = this.#options;
-      replay = new JournalReplay({ kernel: this.#kernel, appliedIndex, keptBytesMax });
-      this.#replays.set(group, replay);
-    }
-    return replay;
+      return new JournalReplay({ kernel: this.#kernel, appliedIndex, keptBytesMax });
+    });
   }
 }
 

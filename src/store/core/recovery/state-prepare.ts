@@ -298,9 +298,7 @@ class StateReplacement {
       return { ...unread, condition: 'sound', start: null };
     }
     const name = `${end.index} ${end.asideBallot}`;
-    const log = this.#logs.get(name) ?? examineLogAfter(end, alone.log, this.#deps);
-    this.#logs.set(name, log);
-    return log;
+    return this.#logs.getOrInsertComputed(name, () => examineLogAfter(end, alone.log, this.#deps));
   }
 
   /** Null if the snapshot fails its checks. */

@@ -121,9 +121,7 @@ export class Clients {
   }
 
   #add(source: RecordSource, record: unknown): void {
-    const own = this.#records.get(source) ?? [];
-    this.#records.set(source, own);
-    own.push(record);
+    this.#records.getOrInsert(source, []).push(record);
   }
 
   /** Resolves when one of the clients has written to every shard since this call. */

@@ -100,8 +100,7 @@ function findLostUpdates(
   for (const { list, version, transaction, isUpdate } of reads) {
     if (!isUpdate) continue;
     const seen = `${version} ${list[version - 1]}`;
-    const own = updates.get(seen) ?? new Set();
-    updates.set(seen, own.add(transaction));
+    updates.getOrInsert(seen, new Set()).add(transaction);
   }
   return [...updates.values()]
     .filter(({ size }) => size > 1)

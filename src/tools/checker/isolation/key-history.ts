@@ -84,9 +84,7 @@ export function keyHistoriesOf(
 ): ListHistory[] {
   const histories = new Map<string, ListHistory>();
   const historyOf = (key: string): ListHistory => {
-    const known = histories.get(key) ?? new ListHistory(key);
-    histories.set(key, known);
-    return known;
+    return histories.getOrInsertComputed(key, () => new ListHistory(key));
   };
   transactions.forEach((transaction, at) => {
     for (const step of transaction.steps) {

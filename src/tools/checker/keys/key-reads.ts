@@ -112,9 +112,7 @@ function statesByKey(events: readonly KeyEvent[]): Map<string, WrittenState[]> {
     const write = { startMs: event.startMs, endMs: endsMs.get(event.id) ?? Infinity };
     const lastChanges = new Map(event.changes.map((change) => [change[0], change]));
     for (const [key, value, expiry] of lastChanges.values()) {
-      const known = states.get(key) ?? [unwritten];
-      known.push({ write, value, expiry });
-      states.set(key, known);
+      states.getOrInsert(key, [unwritten]).push({ write, value, expiry });
     }
   }
   return new Map(Array.from(states, ([key, known]) => [key, withKeptExpiries(known)]));

@@ -82,8 +82,7 @@ export class ImportBatches {
 
   /** Counts a record that is stored, though the user may have meant it otherwise. */
   doubt(location: string, text: string): void {
-    const known = this.#doubts.get(text) ?? { named: [], last: '', others: 0 };
-    this.#doubts.set(text, known);
+    const known = this.#doubts.getOrInsert(text, { named: [], last: '', others: 0 });
     if (known.last === location) return;
     known.last = location;
     if (known.named.length < doubtLocationsMax) known.named.push(location);
