@@ -99,7 +99,7 @@ function unanswered(folder: string, cause: ThemisError): ThemisError {
  * the protocol versions are incompatible.
  */
 export async function attachedStore(folder: string): Promise<PublicStore | Unattached> {
-  const release = keepProcessAlive();
+  using _alive = keepProcessAlive();
   let caller: Caller | null = null;
   let isAnswered = false;
   try {
@@ -121,8 +121,6 @@ export async function attachedStore(folder: string): Promise<PublicStore | Unatt
     caller?.close();
     if (isThemisError(error, 'THEMIS_CLOSED')) return isAnswered ? 'ended' : 'silent';
     throw error;
-  } finally {
-    release();
   }
 }
 

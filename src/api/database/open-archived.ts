@@ -86,7 +86,7 @@ async function restoreIfMissing(
     const message = `The folder above the archive ${archive} is missing; mount or create it.`;
     throw new ThemisError('THEMIS_ARCHIVE_UNAVAILABLE', message);
   }
-  const release = keepProcessAlive();
+  using _alive = keepProcessAlive();
   try {
     const { action, cause } = await archiver.decide(condition, null);
     if (action === 'refuse' && cause !== undefined) throw cause;
@@ -96,8 +96,6 @@ async function restoreIfMissing(
     // Another process has been faster.
     if (isThemisError(error, 'THEMIS_FOLDER_INVALID') && conditionNow() === null) return null;
     throw systemFailure(`Restoring ${location}`, error);
-  } finally {
-    release();
   }
 }
 

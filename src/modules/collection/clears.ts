@@ -139,18 +139,14 @@ async function scanStep(
 async function scanKeys(tx: ByteTransaction, span: StoredSpan): Promise<ScannedStep> {
   const keys: Buffer[] = [];
   const endMs = clock.monotonicMs() + keyScanMsMax;
-  const scan = tx.keys({ ...asBuffers, ...span, limit: keysPerStep });
-  try {
-    for (;;) {
-      const page = await scan.nextv(2 * recordsPerStep);
-      const last = page.at(-1);
-      if (last === undefined) return { keys, read: null, rest: null };
-      keys.push(...page);
-      if (keys.length < keysPerStep && clock.monotonicMs() < endMs) continue;
-      return { keys, read: null, rest: spanAfter(span, last) };
-    }
-  } finally {
-    await scan.close();
+  await using scan = tx.keys({ ...asBuffers, ...span, limit: keysPerStep });
+  for (;;) {
+    const page = await scan.nextv(2 * recordsPerStep);
+    const last = page.at(-1);
+    if (last === undefined) return { keys, read: null, rest: null };
+    keys.push(...page);
+    if (keys.length < keysPerStep && clock.monotonicMs() < endMs) continue;
+    return { keys, read: null, rest: spanAfter(span, last) };
   }
 }
 

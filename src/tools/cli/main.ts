@@ -123,7 +123,7 @@ for (const stream of [process.stdout, process.stderr]) {
 
 async function main(): Promise<void> {
   // Timers and idle stores do not keep the process alive, yet a command may be waiting on them.
-  const release = keepProcessAlive();
+  using _alive = keepProcessAlive();
   const exitCode = await runProgram({
     words: process.argv.slice(2),
     commands,
@@ -132,7 +132,6 @@ async function main(): Promise<void> {
     signal: interruptible(),
     version: packageVersion(),
   });
-  release();
   process.exitCode ??= exitCode;
   if (process.exitCode === exitCodes.ok) process.exitCode = exitCode;
 }

@@ -15,9 +15,11 @@ import {
 const keepAliveTimerMs = 60_000;
 
 /** Keeps the process alive, as no timer of nodeTimers does, until the returned function is called. */
-export function keepProcessAlive(): () => void {
+export function keepProcessAlive(): (() => void) & Disposable {
   const timer = setInterval(() => undefined, keepAliveTimerMs);
-  return () => clearInterval(timer);
+  const release = (): void => clearInterval(timer);
+  release[Symbol.dispose] = release;
+  return release;
 }
 
 /** The clock, timers and random numbers of this machine. */

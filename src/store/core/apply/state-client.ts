@@ -390,7 +390,7 @@ export class StateClient {
     }
     this.#interruption = why;
     // Keeps the process alive: committed records remain to be applied.
-    const release = keepProcessAlive();
+    using _alive = keepProcessAlive();
     try {
       await this.#driver.close();
       this.#driver = await this.#restarted(why, this.#restart);
@@ -401,8 +401,6 @@ export class StateClient {
       this.#watch();
     } catch (error) {
       this.#fail(isThemisError(error) ? error : why);
-    } finally {
-      release();
     }
   }
 

@@ -57,16 +57,12 @@ function valueFor(serial: number): string {
 }
 
 async function hold({ keys, sleep, record }: WorkloadWorker<OverwriteEntry>, prefix: string) {
-  const snapshot = keys.snapshot();
+  await using snapshot = keys.snapshot();
   const scan = async () => (await keys.iterator({ ...rangeOf(prefix), snapshot }).all()).join();
-  try {
-    const before = await scan();
-    if (before === '') return;
-    const isKept = before === (await sleep(snapshotMs).then(scan));
-    record(isKept ? { what: 'old snapshots' } : { violation: `a snapshot of ${prefix} changed` });
-  } finally {
-    await snapshot.close();
-  }
+  const before = await scan();
+  if (before === '') return;
+  const isKept = before === (await sleep(snapshotMs).then(scan));
+  record(isKept ? { what: 'old snapshots' } : { violation: `a snapshot of ${prefix} changed` });
 }
 
 /** Runs until the store closes. */

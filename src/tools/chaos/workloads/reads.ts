@@ -59,17 +59,13 @@ export const storeReads = {
   getMany: atOnce,
   scan: byRange,
   snapshot: async (db: WorkloadKeys, wanted: WantedKeys, deps: ReadDeps) => {
-    const snapshot = db.snapshot();
+    await using snapshot = db.snapshot();
     const reader: KeysReader = {
       get: (key) => db.get(key, { snapshot }),
       getMany: (keys) => db.getMany(keys, { snapshot }),
       iterator: (range) => db.iterator({ ...range, snapshot }),
     };
-    try {
-      return await readSomehow(reader, wanted, deps);
-    } finally {
-      await snapshot.close();
-    }
+    return await readSomehow(reader, wanted, deps);
   },
 } as const;
 
@@ -119,16 +115,12 @@ async function byRange(
   deps: ReadDeps,
 ): Promise<FoundEntries> {
   const { random, pause } = deps;
-  const pages = reader.iterator({ ...range, reverse: random.chance(0.3) });
+  await using pages = reader.iterator({ ...range, reverse: random.chance(0.3) });
   const size = random.chance(0.5) ? 2 : 100;
   const entries = new Map<string, string>();
-  try {
-    for (let page = await pages.nextv(size); page.length > 0; page = await pages.nextv(size)) {
-      for (const [key, value] of page) entries.set(key, value);
-      await pause();
-    }
-    return entries;
-  } finally {
-    await pages.close();
+  for (let page = await pages.nextv(size); page.length > 0; page = await pages.nextv(size)) {
+    for (const [key, value] of page) entries.set(key, value);
+    await pause();
   }
+  return entries;
 }

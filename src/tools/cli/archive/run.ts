@@ -32,13 +32,9 @@ export async function withArchive<T>(
   const [word = ''] = words;
   const given = settings.text('archiveKeyFile');
   const keyFile = given ? absolute(context, given) : undefined;
-  const letGo = keepProcessAlive();
-  try {
-    const location = isUrl(word) ? word : absolute(context, word);
-    return await use(await openArchive(location, { keyFile, signal }));
-  } finally {
-    letGo();
-  }
+  using _alive = keepProcessAlive();
+  const location = isUrl(word) ? word : absolute(context, word);
+  return await use(await openArchive(location, { keyFile, signal }));
 }
 
 /** A check need not wait for a replaced store: if that still runs, the next check fails. */
